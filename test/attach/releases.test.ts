@@ -41,7 +41,7 @@ describeNetwork("isthmus attach, with real releases", () => {
       await alice.type("kept = 6 * 7; {node(), kept + 1}", "43");
       expect(alice.process.output).toContain("iex(shop@10.0.0.11)");
       await bob.type("Kept = 1000, {node(), Kept + 1}.", "{'shop@10.0.0.12',1001}");
-      // output from a node that the laptop has not dialled
+      // output from a node that the laptop has not dialed
       await alice.type(':erpc.call(:"shop@10.0.0.12", IO, :puts, [String.upcase("replica")])', "REPLICA");
       const laptops = '[:"alice-1@127.0.0.1", :"bob-1@127.0.0.1"]';
       for (const [i, release] of prod.releases.entries()) {

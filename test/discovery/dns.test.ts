@@ -104,7 +104,7 @@ eachOtp(
         await event("connected", first);
         await expect.poll(() => beams[0]!.eval("nodes(hidden)")).toBe("['js@127.0.0.1']");
 
-        // a record before its node: dialled until it is there
+        // a record before its node: dialed until it is there
         await knot.change({ set: ["app 1 A 127.0.0.3"] });
         await event("connect_failed", second);
         beams.push(await app("127.0.0.3", otp));

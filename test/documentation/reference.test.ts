@@ -48,8 +48,11 @@ function errors(): string {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
     if (title !== undefined) groups.get(title)!.push(code);
-    else if (facts.every(({ cure }) => /^Nothing[^,]*$/.test(cure))) harmless.push(code);
-    else entries.push(`\`${code}\`: ${facts.map(({ meaning, cure }) => `${meaning} ${cure}`).join(" Or: ")}`);
+    else if (facts.every(({ advice }) => /^Nothing[^,]*$/.test(advice))) harmless.push(code);
+    else
+      entries.push(
+        `\`${code}\`: ${facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ")}`,
+      );
   }
   groups.set("No action is needed", harmless);
   return `# Errors
@@ -66,12 +69,12 @@ function log(): string {
   const messages = new Map<string, { levels: Set<string>; advice: string }>();
   for (const [name, facts] of Object.entries(LOG_MESSAGES)) {
     const logged = loggedBy(name);
-    for (const [message, { meaning, cure = meaning }] of Object.entries(facts)) {
-      const { levels = [], advice = "" } = messages.get(message) ?? {};
+    for (const [message, { meaning, advice = meaning }] of Object.entries(facts)) {
+      const { levels = [], advice: known = "" } = messages.get(message) ?? {};
       // several packages can log one message: the page shows the most detailed advice
       messages.set(message, {
         levels: new Set([...levels, ...(logged.get(message) ?? [])]),
-        advice: cure.length > advice.length ? cure : advice,
+        advice: advice.length > known.length ? advice : known,
       });
     }
   }
@@ -81,7 +84,7 @@ function log(): string {
     [...left].filter(
       (one) => levels.some((level) => messages.get(one)!.levels.has(level)) && left.delete(one),
     );
-  const withCures = (taken: readonly string[]): string =>
+  const withAdvice = (taken: readonly string[]): string =>
     list(taken.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
   return `# Log messages
 
@@ -90,12 +93,12 @@ to do about errors and warnings. \`isthmus explain MESSAGE\` explains messages o
 
 ## Errors
 
-${withCures(take("error"))}
+${withAdvice(take("error"))}
 ## Warnings
 
 Some of these are logged at a lower level when they repeat.
 
-${withCures(take("warn", "varies"))}
+${withAdvice(take("warn", "varies"))}
 ## Info
 
 ${named(take("info"))}.
@@ -198,18 +201,18 @@ it.each(Object.entries(LOG_MESSAGES))("%s explains what it logs, in log-messages
   expect(Object.keys(facts).sort()).toEqual([...loggedBy(name).keys()].sort());
 });
 
-it("isthmus explain has the meaning and the cure of each code and message, which the pages may only name", () => {
+it("isthmus explain has the meaning and the advice of each code and message, which the pages may only name", () => {
   const topics = [
     ...Array.from(errorFacts(), ([code, facts]) => Array.from(facts, (fact) => [code, fact] as const)).flat(),
     ...Object.values(LOG_MESSAGES).flatMap((facts) => Object.entries(facts)),
   ];
   const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
   try {
-    for (const [topic, { meaning, cure = "" }] of topics) {
+    for (const [topic, { meaning, advice = "" }] of topics) {
       explainTopic([topic]);
       const text = String(printed.mock.lastCall).replaceAll(/\s+/g, " ");
       expect(text).toContain(meaning);
-      expect(text).toContain(cure);
+      expect(text).toContain(advice);
     }
   } finally {
     printed.mockRestore();

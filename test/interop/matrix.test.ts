@@ -120,9 +120,9 @@ eachOtp("interop", (otp) => {
         });
         afterAll(() => {
           const conversations = cell.conversations();
-          // only the expected side has dialled
-          const dialling = cell.dialer === "we" ? cell.us : cell.them;
-          for (const { initiator } of conversations) expect(initiator.node).toBe(dialling);
+          // only the expected side has dialed
+          const dialing = cell.dialer === "we" ? cell.us : cell.them;
+          for (const { initiator } of conversations) expect(initiator.node).toBe(dialing);
           coverage.add(otp.release, cell.us, conversations);
         });
         for (const scenario of scenarios) {

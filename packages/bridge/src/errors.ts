@@ -6,51 +6,53 @@ export const BRIDGE_ERRORS = {
   IDENTITY_LIMIT: {
     meaning:
       "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
-    cure: "Look for a node that sends pids with made-up node names, or raise `maxIdentities`.",
+    advice: "Look for a node that sends pids with made-up node names, or raise `maxIdentities`.",
   },
   MESSAGE_LIMIT: {
     meaning: "A message is larger than `maxMessageBytes`.",
-    cure: "Send the data in smaller parts, or raise `maxMessageBytes`.",
+    advice: "Send the data in smaller parts, or raise `maxMessageBytes`.",
   },
   NAME_LIMIT: {
     meaning:
       "One cluster has sent too many new atoms or functions to a node of another cluster. They are limited because a BEAM never frees them.",
-    cure: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
+    advice: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
   },
   RELATION_LIMIT: {
     meaning:
       "A cluster, or one of its nodes, has too many links, monitors and running functions in other clusters.",
-    cure: "Look for a process that keeps adding them, or raise `maxRelations`.",
+    advice: "Look for a process that keeps adding them, or raise `maxRelations`.",
   },
   WAITING_LIMIT: {
     meaning: "Too much data is queued for a node that is still connecting.",
-    cure: "Check why the node does not connect.",
+    advice: "Check why the node does not connect.",
   },
   BROADCAST_LIMIT: {
     meaning: "Too many broadcasts of Phoenix.PubSub are waiting for a slow site.",
-    cure: "Check the link to that site, or forward fewer topics.",
+    advice: "Check the link to that site, or forward fewer topics.",
   },
   BRIDGE_OPTIONS_INVALID: {
     meaning: "An option is invalid, or options contradict each other.",
-    cure: "Correct the option that the message names.",
+    advice: "Correct the option that the message names.",
   },
   MIRROR_NAME_TAKEN: {
     meaning: "A mirror's name is already used by another node or mirror.",
-    cure: 'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
+    advice:
+      'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
   },
   MIRROR_HOST_INVALID: {
     meaning:
       "The bridge did not start a node's mirror, because the node's IP address does not match the host part of its node name.",
-    cure: "Add the node to `hosts`, make sure that discovery finds it, or put its real IP address in its node name.",
+    advice:
+      "Add the node to `hosts`, make sure that discovery finds it, or put its real IP address in its node name.",
   },
   MIRROR_LIMIT: {
     meaning:
       "An entry of `mirrors` has reached its `max` number of mirrors, or has no free port left in `ports`.",
-    cure: "Raise `max`, widen the `ports` range, or narrow `nodes` so that fewer nodes are mirrored.",
+    advice: "Raise `max`, widen the `ports` range, or narrow `nodes` so that fewer nodes are mirrored.",
   },
   STATE_FILE_FAILED: {
     meaning: "The state file cannot be read or written, or is damaged.",
-    cure: "Check the file's path and permissions. If the file is damaged, remove it.",
+    advice: "Check the file's path and permissions. If the file is damaged, remove it.",
   },
 } satisfies ErrorFacts;
 

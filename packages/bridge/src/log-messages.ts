@@ -14,30 +14,32 @@ export const BRIDGE_LOG = {
   "clusters connected directly": {
     meaning:
       "`node` has a direct connection to `peer` in another cluster. This connection bypasses the bridge, so no rule applies to its traffic.",
-    cure: "Separate the networks of the clusters, or give them different cookies.",
+    advice: "Separate the networks of the clusters, or give them different cookies.",
   },
   "function has no node": {
     meaning:
       "A call to `function` failed with `noconnection`, because no connected node can run it. A node must match `nodes`, and must have the `ready` name registered if `ready` is set.",
-    cure: "The log line's `route` field names a route or rule. Check its `nodes` and `ready` settings. Run `isthmus status` to see which nodes are connected.",
+    advice:
+      "The log line's `route` field names a route or rule. Check its `nodes` and `ready` settings. Run `isthmus status` to see which nodes are connected.",
   },
   "group members left out": {
     meaning:
       "Some members of a process group were not exported, because a limit such as `max_members` or `max_members_per_group` was reached.",
-    cure: "Raise the limit, or export fewer groups.",
+    advice: "Raise the limit, or export fewer groups.",
   },
   "mirror limit reached": {
     meaning:
       "A node was not mirrored, because its entry of `mirrors` already has `max` mirrors. The `of` field names the node.",
-    cure: "Raise `max`, or narrow `nodes` so that fewer nodes are mirrored.",
+    advice: "Raise `max`, or narrow `nodes` so that fewer nodes are mirrored.",
   },
   "mirror name taken": {
     meaning: "A mirror was not started, because another mirror already has the same name.",
-    cure: 'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
+    advice:
+      'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
   },
   "mirror start failed": {
     meaning: "A mirror cannot start. The bridge tries again after `retryMs`.",
-    cure: "See the `reason` field. Usually the mirror's name or port is already in use.",
+    advice: "See the `reason` field. Usually the mirror's name or port is already in use.",
   },
   "mirror started": {
     meaning: "A node of another cluster now has a mirror in this cluster.",
@@ -49,17 +51,17 @@ export const BRIDGE_LOG = {
   "mirrors stay hidden": {
     meaning:
       "The bridge cannot connect to the nodes listed in `nodes`, although the rest of the cluster can. If the mirrors were visible, `global` would see that as a network partition.",
-    cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
+    advice: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node cannot reach visible mirrors": {
     meaning:
       "The bridge cannot connect to some new nodes of a cluster that has visible mirrors. Erlang's `global` may treat this as a network partition and disconnect the new nodes.",
-    cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
+    advice: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node connected past the bridge": {
     meaning:
       "`node` has bypassed the bridge and connected directly to the real node that `mirror` represents. The bridge leaves that connection in place, so `node` does not use the mirror.",
-    cure: "Separate the networks of the clusters, or give them different cookies.",
+    advice: "Separate the networks of the clusters, or give them different cookies.",
   },
   "node answers again": {
     meaning: "`node` had stopped answering and has now recovered. The bridge routes calls to it again.",
@@ -67,7 +69,8 @@ export const BRIDGE_LOG = {
   "node failing": {
     meaning:
       "`percent` of the recent calls to `name` have failed on `node`, which is far more than on the route's other nodes.",
-    cure: "Read that node's log. To send its calls to the other nodes meanwhile, set `eject_failing: true` on the route.",
+    advice:
+      "Read that node's log. To send its calls to the other nodes meanwhile, set `eject_failing: true` on the route.",
   },
   "node no longer failing": {
     meaning:
@@ -76,7 +79,8 @@ export const BRIDGE_LOG = {
   "node silent": {
     meaning:
       "`node` has not answered for `silent_after_ms`. It stays connected, but new calls go to other nodes if there are any.",
-    cure: "Check whether the node is frozen, and whether the network between the node and the bridge is working.",
+    advice:
+      "Check whether the node is frozen, and whether the network between the node and the bridge is working.",
   },
   "node connected": {
     meaning: "A node has connected to the bridge.",
@@ -84,19 +88,22 @@ export const BRIDGE_LOG = {
   "node disconnected": {
     meaning:
       "The connection to a node has closed, and all links and monitors to that node have ended with `noconnection`.",
-    cure: "If you did not stop the node, see the `reason` field and check that the node is running. The bridge keeps trying to reconnect.",
+    advice:
+      "If you did not stop the node, see the `reason` field and check that the node is running. The bridge keeps trying to reconnect.",
   },
   "nodes not listed": {
     meaning: "A node did not answer when the bridge asked which nodes it is connected to.",
   },
   "remote peer is not a bridge": {
     meaning: "The other end of a trunk is not an Isthmus bridge, or it uses different distribution flags.",
-    cure: "Check the other site's address. If the address is correct, upgrade the older of the two bridges.",
+    advice:
+      "Check the other site's address. If the address is correct, upgrade the older of the two bridges.",
   },
   "pool sizes differ": {
     meaning:
       "A Phoenix.PubSub has a larger `pool_size` in the cluster that broadcasts than in the cluster `to`, so some of its broadcasts never get there.",
-    cure: "Raise `pool_size` in the cluster `to`. If you lowered `broadcast_pool_size` to match that cluster, nothing is lost.",
+    advice:
+      "Raise `pool_size` in the cluster `to`. If you lowered `broadcast_pool_size` to match that cluster, nothing is lost.",
   },
   "signal allowed": {
     meaning:
@@ -105,21 +112,23 @@ export const BRIDGE_LOG = {
   "signal denied": {
     meaning:
       "The bridge denied a signal. The `rule` field names the rule that denied it. If there is no such field, see `reason`, or check that a route exports the receiver's name.",
-    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`.",
+    advice:
+      "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`.",
   },
   "signal dropped": {
     meaning:
       "A signal exceeded one of the bridge's limits, which `reason` names. A caller gets `system_limit`.",
-    cure: "Raise that limit or send less. The metric `isthmus_limit_usage` shows how close each cluster is to its limits.",
+    advice:
+      "Raise that limit or send less. The metric `isthmus_limit_usage` shows how close each cluster is to its limits.",
   },
   "signal would be allowed": {
     meaning: "A rule with `mode: log` matches the signal and would allow it. The signal was still denied.",
-    cure: "Set `mode: enforce` to allow it.",
+    advice: "Set `mode: enforce` to allow it.",
   },
   "signal would be denied": {
     meaning:
       "The policy denies the signal, but it was forwarded because of `policy_mode: log` or the rule's `mode: log`.",
-    cure: "If the signal is legitimate, add a rule that allows it before you turn off log mode.",
+    advice: "If the signal is legitimate, add a rule that allows it before you turn off log mode.",
   },
   "spans exported again": {
     meaning: "The collector accepts spans again.",
@@ -127,16 +136,18 @@ export const BRIDGE_LOG = {
   "spans delayed": {
     meaning:
       "The collector is unreachable or has asked the bridge to try again later. Spans stay queued, and each batch is retried for five minutes.",
-    cure: "If the collector is only restarting, you need not do anything. Otherwise check `tracing.otlp`. It must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
+    advice:
+      "If the collector is only restarting, you need not do anything. Otherwise check `tracing.otlp`. It must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
   },
   "spans lost": {
     meaning:
       "The bridge has dropped spans, because the collector was unreachable or refused them. Calls are not affected.",
-    cure: "Check `tracing.otlp` and `tracing.headers`. The URL must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
+    advice:
+      "Check `tracing.otlp` and `tracing.headers`. The URL must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
   },
   "state file not saved": {
     meaning:
       "The state file could not be written, so newer proxy pids would not survive a restart. The old file is intact, and the bridge keeps trying.",
-    cure: "Fix the problem that `reason` describes.",
+    advice: "Fix the problem that `reason` describes.",
   },
 } satisfies LogFacts;

@@ -31,7 +31,7 @@ const AFTER: ReloadOptions = {
 let bridge: Bridge;
 beforeEach(async () => {
   bridge = await startBridge(OPTIONS);
-  await dialled([], ["billing2@127.0.0.1", "billing1@127.0.0.1"]);
+  await dialed([], ["billing2@127.0.0.1", "billing1@127.0.0.1"]);
 });
 afterEach(() => bridge.close());
 
@@ -48,7 +48,7 @@ const nodes = (): string[][] =>
     .clusters.map(({ topologies }) => topologies.flatMap(({ nodes: all }) => all.map((one) => one.node)));
 
 /** Waits until the bridge dials exactly these nodes. A topology is updated asynchronously. */
-const dialled = (shop: readonly string[], billing: readonly string[]) =>
+const dialed = (shop: readonly string[], billing: readonly string[]) =>
   expect.poll(nodes, { interval: 5 }).toEqual([shop, billing]);
 
 const hasScope = (name: string): boolean[] =>
@@ -90,7 +90,7 @@ describe("a reload", () => {
       groups: [{ from: "billing", to: "shop", scope: "rooms" }],
       policyMode: "log",
     });
-    await dialled(["shop1@127.0.0.1"], ["billing3@127.0.0.1"]);
+    await dialed(["shop1@127.0.0.1"], ["billing3@127.0.0.1"]);
     expect([hasScope("chat"), hasScope("rooms")]).toEqual([
       [false, false],
       [true, true],
@@ -100,7 +100,7 @@ describe("a reload", () => {
   it("keeps the clusters if the new options list none", async () => {
     await bridge.reload(AFTER);
     await bridge.reload({ routes: [] });
-    await dialled([], ["billing3@127.0.0.1"]);
+    await dialed([], ["billing3@127.0.0.1"]);
   });
 
   it("restarts only the nodes that changed, starts those of added clusters and stops those of removed ones", async () => {

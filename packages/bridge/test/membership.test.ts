@@ -6,7 +6,7 @@ import { down } from "./router/two-clusters.ts";
 const BILLING1 = "billing1@127.0.0.1";
 
 it("looks up hosts of configured nodes only, and dials others at their last address", async () => {
-  const dialled = new Set<string>();
+  const dialed = new Set<string>();
   const shop = {
     node: bridgeIn("shop"),
     cookie: "shop",
@@ -14,7 +14,7 @@ it("looks up hosts of configured nodes only, and dials others at their last addr
     epmd: false,
     hosts: ["listed@shop.example"],
     resolver: async ({ name, host }: { name: string; host: string }) => {
-      dialled.add(`${name} at ${host}`);
+      dialed.add(`${name} at ${host}`);
       throw new Error("not found");
     },
   } as const;
@@ -32,5 +32,5 @@ it("looks up hosts of configured nodes only, and dials others at their last addr
   await shop1.close();
   await expect.poll(() => bridge.node("shop").nodes()).toEqual([]);
   for (const pid of pids) expect((await down(orders, pid)).reason).toBe(atom("noconnection"));
-  await expect.poll(() => [...dialled].sort()).toEqual(["listed at shop.example", "shop1 at 127.0.0.1"]);
+  await expect.poll(() => [...dialed].sort()).toEqual(["listed at shop.example", "shop1 at 127.0.0.1"]);
 });

@@ -6,33 +6,33 @@ export const CLIENT_ERRORS = {
   VALUE_INVALID: {
     meaning:
       "A JavaScript value cannot be converted to a term, or does not fit the type of the value it replaces.",
-    cure: "Follow the advice in the message, or see the table of values in the client's guide.",
+    advice: "Follow the advice in the message, or see the table of values in the client's guide.",
   },
   ATOM_LIMIT: {
     meaning:
       "Your application has sent 10,000 different object keys or strings as atoms. The client refuses to create more atoms, because a BEAM never frees atoms.",
-    cure: "Wrap untrusted data in `stringKeys`, so that its keys are sent as strings.",
+    advice: "Wrap untrusted data in `stringKeys`, so that its keys are sent as strings.",
   },
   NODES_UNREACHABLE: {
     meaning: "The client could not connect to any node, so the request was not sent.",
-    cure: "Fix the cause that the message gives, and try again.",
+    advice: "Fix the cause that the message gives, and try again.",
   },
   ERROR_REPLY: {
     meaning:
       "The reply passed to `ok()` was `:error`, or a tuple that starts with `:error`. The reason is in `context.reason`.",
-    cure: "Catch the error and handle `context.reason`, or correct the request.",
+    advice: "Catch the error and handle `context.reason`, or correct the request.",
   },
   SCHEMA_MISMATCH: {
     meaning: "A value does not match your schema. The details are in `context.issues`.",
-    cure: "Correct the schema or the value.",
+    advice: "Correct the schema or the value.",
   },
   EVENTS_LOST: {
     meaning: "Events arrived faster than you read them. `context.lost` is the number of lost events.",
-    cure: "Read faster, raise `maxWaiting`, or subscribe to fewer events.",
+    advice: "Read faster, raise `maxWaiting`, or subscribe to fewer events.",
   },
   PUBSUB_MISSING: {
     meaning: "The node has no PubSub server with the name that you subscribed to.",
-    cure: "Check the name, and make sure that the server has been started.",
+    advice: "Check the name, and make sure that the server has been started.",
   },
 } satisfies ErrorFacts;
 

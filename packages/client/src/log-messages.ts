@@ -4,16 +4,16 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const CLIENT_LOG = {
   "cannot connect": {
     meaning: "The client cannot connect to one of its nodes. It keeps trying.",
-    cure: "See `reason` for the cause.",
+    advice: "See `reason` for the cause.",
   },
   "node disconnected": {
     meaning:
       "A node has disconnected. Until the client has reconnected, it sends requests to the other nodes.",
-    cure: "If the node was not stopped on purpose, check its log and the network.",
+    advice: "If the node was not stopped on purpose, check its log and the network.",
   },
   "events may be missed": {
     meaning:
       "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",
-    cure: "Reload your state in the `onGap` callback.",
+    advice: "Reload your state in the `onGap` callback.",
   },
 } satisfies LogFacts;

@@ -5,134 +5,138 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 export const CORE_ERRORS = {
   CONTROL_MALFORMED: {
     meaning: "A peer sent an invalid control message, so its connection was closed.",
-    cure: "Check the peer's distribution library.",
+    advice: "Check the peer's distribution library.",
   },
   CONTROL_NOT_OWN: {
     meaning: "A peer sent a signal on behalf of a process on another node, so its connection was closed.",
-    cure: "Check the peer's distribution library.",
+    advice: "Check the peer's distribution library.",
   },
   FRAME_MALFORMED: {
     meaning: "A peer sent an invalid frame, so its connection was closed.",
-    cure: "Check the peer's distribution library.",
+    advice: "Check the peer's distribution library.",
   },
   FRAGMENT_LIMIT: {
     meaning:
       "Partly received large messages are using too much memory. To free memory, Isthmus drops messages from the IP address that uses the most memory, or closes a connection from that address.",
-    cure: "Send fewer large messages at the same time. If the error names a limit, you can also raise that limit.",
+    advice:
+      "Send fewer large messages at the same time. If the error names a limit, you can also raise that limit.",
   },
   TICK_TIMEOUT: {
     meaning:
       "A peer sent nothing, not even a keep-alive tick, within `net_ticktime`. Its connection was closed.",
-    cure: "Check the peer and the network, and use the same `net_ticktime` on both nodes.",
+    advice: "Check the peer and the network, and use the same `net_ticktime` on both nodes.",
   },
   BACKLOG_EXCEEDED: {
     meaning:
       "The data waiting to be sent to a peer exceeded `maxBacklogBytes` (`backlog` in a bridge's configuration), so the connection was closed.",
-    cure: "Send less, or await `node.writable()` between messages. Also check the peer's load and the network.",
+    advice:
+      "Send less, or await `node.writable()` between messages. Also check the peer's load and the network.",
   },
   PEER_STALLED: {
     meaning:
       "A peer read nothing for `stallMs` milliseconds although data was waiting to be sent, so its connection was closed.",
-    cure: "Check the peer and the network, then connect again.",
+    advice: "Check the peer and the network, then connect again.",
   },
   CONNECTION_CLOSED: {
     meaning: "The connection was closed or lost.",
-    cure: "Look for the reason in the peer's log, and connect again.",
+    advice: "Look for the reason in the peer's log, and connect again.",
   },
   CONNECTION_REPLACED: {
     meaning: "The peer opened a new connection, which replaced the old connection.",
-    cure: "Use the new connection.",
+    advice: "Use the new connection.",
   },
   INTERNAL_ERROR: {
     meaning: "A bug in Isthmus has closed the connection.",
-    cure: "Please report the bug, and include the error's `cause`.",
+    advice: "Please report the bug, and include the error's `cause`.",
   },
   NODE_CLOSED: {
     meaning: "This node was closed.",
-    cure: "Start a new node.",
+    advice: "Start a new node.",
   },
   NODE_NAME_TAKEN: {
     meaning: "The peer is already connected to another node that has the same name as this node.",
-    cure: "Stop the other node, or rename one of the two nodes.",
+    advice: "Stop the other node, or rename one of the two nodes.",
   },
   NODE_IS_SELF: {
     meaning: "The node tried to connect to itself.",
-    cure: "Connect to a different node.",
+    advice: "Connect to a different node.",
   },
   LISTEN_FAILED: {
     meaning: "The node cannot listen on the given address and port.",
-    cure: "Choose another address or port.",
+    advice: "Choose another address or port.",
   },
   NAME_TAKEN: {
     meaning:
       "Another process is already registered under this name, or a function with this name is already exposed.",
-    cure: "Unregister the name first, or choose a different name.",
+    advice: "Unregister the name first, or choose a different name.",
   },
   NO_PROCESS: {
     meaning: "The process does not exist (`noproc`).",
-    cure: "Check that the name is correct and that the process is running.",
+    advice: "Check that the name is correct and that the process is running.",
   },
   NO_CONNECTION: {
     meaning: "The connection failed or was lost (`noconnection`). The error's `cause` has the reason.",
-    cure: "Check that the node is running and reachable.",
+    advice: "Check that the node is running and reachable.",
   },
   CALL_TIMEOUT: {
     meaning: "No answer arrived in time, or a message could not be sent in time.",
-    cure: "Check the called process, or raise `timeoutMs`.",
+    advice: "Check the called process, or raise `timeoutMs`.",
   },
   CALL_EXIT: {
     meaning: "The called process exited. `context.reason` holds its exit reason.",
-    cure: "Look for the cause in the log of the node where the process ran.",
+    advice: "Look for the cause in the log of the node where the process ran.",
   },
   CALL_ABANDONED: {
     meaning:
       "This is the reason of a handler's aborted `signal`. The caller has exited, disconnected or timed out, or the server has stopped.",
-    cure: "Stop working on the request, because nobody is waiting for its result.",
+    advice: "Stop working on the request, because nobody is waiting for its result.",
   },
   PROCESS_DEAD: {
     meaning: "The process has exited.",
-    cure: "Spawn a new process.",
+    advice: "Spawn a new process.",
   },
   RECEIVE_TIMEOUT: {
     meaning: "No matching message arrived in time.",
-    cure: "Check the sender, or raise `timeoutMs`.",
+    advice: "Check the sender, or raise `timeoutMs`.",
   },
   MAILBOX_FULL: {
     meaning: "Messages or events were dropped because they were not read fast enough.",
-    cure: 'Read faster, raise `mailboxLimit` or `maxQueuedEvents`, or set `mailboxOverflow: "pause"`.',
+    advice: 'Read faster, raise `mailboxLimit` or `maxQueuedEvents`, or set `mailboxOverflow: "pause"`.',
   },
   OPTION_INVALID: {
     meaning: "An option or argument has an invalid value.",
-    cure: "Correct the option or argument that the message names.",
+    advice: "Correct the option or argument that the message names.",
   },
   RPC_FAILED: {
     meaning: "The remote function raised an error. `context.reason` holds the error's reason.",
-    cure: "Check the arguments of the call, or fix the remote function.",
+    advice: "Check the arguments of the call, or fix the remote function.",
   },
   SPAWN_REFUSED: {
     meaning: "The node did not spawn the process. `context.reason` is `notsup`, `badopt` or `system_limit`.",
-    cure: "If the reason is `notsup`, call the function with `rpc` instead. If it is `badopt`, correct the spawn options. If it is `system_limit`, raise the other node's process limit.",
+    advice:
+      "If the reason is `notsup`, call the function with `rpc` instead. If it is `badopt`, correct the spawn options. If it is `system_limit`, raise the other node's process limit.",
   },
   SYS_REFUSED: {
     meaning: "A process answered a `sys` request with an error. `context.reason` holds the answer.",
-    cure: "Check the callbacks of that process.",
+    advice: "Check the callbacks of that process.",
   },
   PROCESS_LIMIT: {
     meaning: "This node is already running as many processes as `maxProcesses` allows.",
-    cure: "Raise `maxProcesses`, or find the code that spawns so many processes.",
+    advice: "Raise `maxProcesses`, or find the code that spawns so many processes.",
   },
   RELATION_LIMIT: {
     meaning:
       "A peer created more than `maxRelationsPerNode` links and monitors, so its connection was closed.",
-    cure: "Raise `maxRelationsPerNode`, or find the process that creates so many links or monitors.",
+    advice: "Raise `maxRelationsPerNode`, or find the process that creates so many links or monitors.",
   },
   RAISED: {
     meaning: "`raise` was called outside of a handler or an exposed function.",
-    cure: "Call `raise` only inside a handler or an exposed function.",
+    advice: "Call `raise` only inside a handler or an exposed function.",
   },
   REPLY_MALFORMED: {
     meaning: "A process sent an invalid reply, or a handler returned nothing.",
-    cure: "Check that the called process supports this kind of request, and that your handler returns a value.",
+    advice:
+      "Check that the called process supports this kind of request, and that your handler returns a value.",
   },
 } satisfies ErrorFacts;
 

@@ -4,7 +4,7 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const CORE_LOG = {
   "PubSub listener failed": {
     meaning: "One of your listeners threw an error. The other listeners were still called.",
-    cure: "Fix the listener. The logged error includes its stack trace.",
+    advice: "Fix the listener. The logged error includes its stack trace.",
   },
   "PubSub message ignored": {
     meaning: "The PubSub server received a message in an unknown format, and ignored it.",
@@ -12,68 +12,71 @@ export const CORE_LOG = {
   "connection not allowed": {
     meaning:
       "The node in the `peer` field accepts only the nodes on its allow list. The name in the `node` field, which may be a mirror, is not on that list.",
-    cure: "On the peer, call `net_kernel:allow/1` with the name in the `node` field.",
+    advice: "On the peer, call `net_kernel:allow/1` with the name in the `node` field.",
   },
   "event loop blocked": {
     meaning:
       "Your program blocked the event loop for so long that other nodes may consider the connection dead.",
-    cure: "Move long-running work to a worker thread.",
+    advice: "Move long-running work to a worker thread.",
   },
   "exit callback failed": {
     meaning: "A process's exit callback threw an error.",
-    cure: "Fix the callback. The logged error includes its stack trace.",
+    advice: "Fix the callback. The logged error includes its stack trace.",
   },
   "incoming connection refused": {
     meaning: "Another node could not connect to this node. The `code` field says why.",
-    cure: "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If the `peer` field is missing or names a node that you do not know, check who can reach the port.",
+    advice:
+      "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If the `peer` field is missing or names a node that you do not know, check who can reach the port.",
   },
   "listener failed": {
     meaning:
       "One of your listeners or callbacks threw an error. The other listeners were still called, and the connections are not affected.",
-    cure: "Fix the listener. The logged error includes its stack trace.",
+    advice: "Fix the listener. The logged error includes its stack trace.",
   },
   "exposed function failed": {
     meaning: "A function that you have exposed threw an error, so the remote call failed.",
-    cure: "Fix the function. The logged error includes its stack trace.",
+    advice: "Fix the function. The logged error includes its stack trace.",
   },
   "server dropped cast": {
     meaning: "A cast was dropped because its server is stopping, or because the server's queue is full.",
-    cure: "Raise `concurrency` or `maxQueued`, or use a call, whose sender learns that it was refused.",
+    advice: "Raise `concurrency` or `maxQueued`, or use a call, whose sender learns that it was refused.",
   },
   "local signal failed": {
     meaning: "An error occurred while delivering a signal between two processes on this node.",
-    cure: "Report this as a bug, and include the error.",
+    advice: "Report this as a bug, and include the error.",
   },
   "mailbox full": {
     meaning:
       "A process reads more slowly than messages arrive. New messages are dropped, and the process's next `receive` fails.",
-    cure: "Read faster, raise `mailboxLimit`, or set `mailboxOverflow`.",
+    advice: "Read faster, raise `mailboxLimit`, or set `mailboxOverflow`.",
   },
   "messages lost": {
     meaning:
       "Queued messages were dropped because the receiving node could not be reached or the queue was full. The `code` field gives the cause.",
-    cure: "Follow the advice in the `reason` field. If you send a lot, await `node.writable()` between messages.",
+    advice:
+      "Follow the advice in the `reason` field. If you send a lot, await `node.writable()` between messages.",
   },
   "peer cannot connect back": {
     meaning:
       "This node (`node`) and another node (`peer`) are trying to connect to each other at the same time. The peer's attempt has priority because its name sorts last, but a firewall or NAT drops that attempt.",
-    cure: "Give this node a name that sorts after the peer's name, or make the firewall reject connections instead of dropping them.",
+    advice:
+      "Give this node a name that sorts after the peer's name, or make the firewall reject connections instead of dropping them.",
   },
   "pg listener failed": {
     meaning: "One of your listeners threw an error. The other listeners were still called.",
-    cure: "Fix the listener. The logged error includes its stack trace.",
+    advice: "Fix the listener. The logged error includes its stack trace.",
   },
   "pg member limit exceeded": {
     meaning: "A node announced more group members than the limit allows.",
-    cure: "Check whether that node joins groups in a loop, or raise the limit.",
+    advice: "Check whether that node joins groups in a loop, or raise the limit.",
   },
   "pg message ignored": {
     meaning: "The `pg` scope received a message that is invalid, or whose group name cannot be decoded.",
-    cure: "Check which program runs on the node that sent the message.",
+    advice: "Check which program runs on the node that sent the message.",
   },
   "process crashed": {
     meaning: "A handler threw an error, so its process ended.",
-    cure: "Fix the handler. The logged error includes its stack trace.",
+    advice: "Fix the handler. The logged error includes its stack trace.",
   },
   "remote function logged": {
     meaning:
@@ -86,37 +89,37 @@ export const CORE_LOG = {
   "server handler failed": {
     meaning:
       "A handler threw an error or returned a value that is not a term. If the handler was answering a call, the call failed. The server keeps running.",
-    cure: "Fix the handler. The logged error includes its stack trace.",
+    advice: "Fix the handler. The logged error includes its stack trace.",
   },
   "spawn request refused": {
     meaning: "Another node asked this node to run a function, but this node has reached its process limit.",
-    cure: "Raise `maxProcesses`, or find the node that sends so many requests.",
+    advice: "Raise `maxProcesses`, or find the node that sends so many requests.",
   },
   "suspended server dropped message": {
     meaning:
       "A message was dropped because its server is suspended (`sys:suspend`) and the server's queue is full.",
-    cure: "Resume the server with `sys:resume`.",
+    advice: "Resume the server with `sys:resume`.",
   },
   "message refused": {
     meaning:
       "A message from another node exceeds a limit or cannot be decoded. The message was dropped, and the connection stays up.",
-    cure: "Send smaller messages, or raise the limit named in the `reason` field.",
+    advice: "Send smaller messages, or raise the limit named in the `reason` field.",
   },
   "message ignored": {
     meaning: "One of the node's built-in servers received a message that it does not handle.",
   },
   "message to a missing process": {
     meaning: "Another node sent a message to a name that is not registered on this node.",
-    cure: "Register the process, or correct the name in the sender.",
+    advice: "Register the process, or correct the name in the sender.",
   },
   "remote call failed": {
     meaning:
       "Another node started a function on this node with `erpc:cast`, `rpc:cast` or `spawn`. The function failed or is not exposed.",
-    cure: "Follow the advice in the `reason` field.",
+    advice: "Follow the advice in the `reason` field.",
   },
   "unknown term ignored": {
     meaning:
       "A message contains a term from a newer Erlang/OTP release. The message was dropped, and the connection stays up.",
-    cure: "Upgrade Isthmus.",
+    advice: "Upgrade Isthmus.",
   },
 } satisfies LogFacts;

@@ -5,128 +5,131 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 export const HANDSHAKE_ERRORS = {
   HANDSHAKE_TIMEOUT: {
     meaning: "The peer did not send its next message in time.",
-    cure: "Check that the peer is running and reachable, or raise `timeoutMs`.",
+    advice: "Check that the peer is running and reachable, or raise `timeoutMs`.",
   },
   HANDSHAKE_COOKIE_REJECTED: {
     meaning: "The cookies of the two nodes differ.",
-    cure: "Set the same cookie on both nodes.",
+    advice: "Set the same cookie on both nodes.",
   },
   HANDSHAKE_NO_COOKIE: {
     meaning: "No cookie is configured for this peer.",
-    cure: "Configure a cookie for the peer.",
+    advice: "Configure a cookie for the peer.",
   },
   HANDSHAKE_NOT_ALLOWED: {
     meaning: "One of the nodes does not allow connections from the other.",
-    cure: "Check the connecting node's name against the other side's allow list (`net_kernel:allow/1`, or the `allow` option).",
+    advice:
+      "Check the connecting node's name against the other side's allow list (`net_kernel:allow/1`, or the `allow` option).",
   },
   HANDSHAKE_FLAGS_REJECTED: {
     meaning: "One node lacks distribution flags that the other requires. The message lists them.",
-    cure: "Upgrade the older node, or change the flags that this node announces or requires.",
+    advice: "Upgrade the older node, or change the flags that this node announces or requires.",
   },
   RELEASE_TOO_OLD: {
     meaning: "The peer runs OTP 23 or older.",
-    cure: "Upgrade that node to OTP 25 or later.",
+    advice: "Upgrade that node to OTP 25 or later.",
   },
   HANDSHAKE_NOK: {
     meaning: "Both nodes connected at the same time, and the other attempt has priority.",
-    cure: "Wait for the other connection.",
+    advice: "Wait for the other connection.",
   },
   HANDSHAKE_ALREADY_CONNECTED: {
     meaning: "The two nodes are already connected.",
-    cure: "Use the existing connection, or close it first.",
+    advice: "Use the existing connection, or close it first.",
   },
   HANDSHAKE_NAME_MISMATCH: {
     meaning: "The node that answered is not the node that was dialed.",
-    cure: "Check the name, host and port.",
+    advice: "Check the name, host and port.",
   },
   HANDSHAKE_CLOSED: {
     meaning: "The peer closed the connection during the handshake.",
-    cure: "Check that the peer is an Erlang node. If it requires TLS, connect with TLS. The peer's log may give the reason.",
+    advice:
+      "Check that the peer is an Erlang node. If it requires TLS, connect with TLS. The peer's log may give the reason.",
   },
   HANDSHAKE_MALFORMED: {
     meaning: "The peer sent an invalid message.",
-    cure: "Check that the port belongs to an Erlang node.",
+    advice: "Check that the port belongs to an Erlang node.",
   },
   HANDSHAKE_TOO_LARGE: {
     meaning: "The peer sent a message larger than `maxFrameBytes`.",
-    cure: "Check that the port belongs to an Erlang node. If one side uses TLS, the other side must use TLS too.",
+    advice:
+      "Check that the port belongs to an Erlang node. If one side uses TLS, the other side must use TLS too.",
   },
   HANDSHAKE_PEER_SPEAKS_TLS: {
     meaning: "The peer uses TLS, and this side does not.",
-    cure: "Configure TLS on this side.",
+    advice: "Configure TLS on this side.",
   },
   HANDSHAKE_ABORTED: {
     meaning: "Your `AbortSignal` aborted the handshake.",
-    cure: "No action is needed.",
+    advice: "No action is needed.",
   },
   HANDSHAKE_MD5_UNAVAILABLE: {
     meaning: "Node.js does not allow MD5 (FIPS mode).",
-    cure: "Turn FIPS mode off for this process.",
+    advice: "Turn FIPS mode off for this process.",
   },
   HANDSHAKE_OPTIONS_INVALID: {
     meaning: "An option, or the result of `decide`, is invalid.",
-    cure: "Correct the option that the error message names.",
+    advice: "Correct the option that the error message names.",
   },
   HANDSHAKE_OUT_OF_ORDER: {
     meaning: "`start` or `receive` was called at the wrong time.",
-    cure: "Call `start` once, then `receive` until there is an outcome or an error.",
+    advice: "Call `start` once, then `receive` until there is an outcome or an error.",
   },
   COOKIE_INVALID: {
     meaning: "The cookie is empty, too long, or has invalid characters.",
-    cure: "Use 1 to 255 Latin-1 characters. A cookie file must contain one line of ASCII.",
+    advice: "Use 1 to 255 Latin-1 characters. A cookie file must contain one line of ASCII.",
   },
   COOKIE_FILE_UNREADABLE: {
     meaning: "The cookie file is missing or cannot be read.",
-    cure: "Create the file, or set the cookie in another way.",
+    advice: "Create the file, or set the cookie in another way.",
   },
   COOKIE_FILE_PERMISSIONS: {
     meaning: "Other users can access the cookie file.",
-    cure: "Run `chmod 400` on the cookie file.",
+    advice: "Run `chmod 400` on the cookie file.",
   },
   TLS_CERT_UNTRUSTED: {
     meaning: "The peer's certificate is not signed by a trusted certificate authority (CA).",
-    cure: "Set `ca` to the certificate of the CA that signed the peer's certificate.",
+    advice: "Set `ca` to the certificate of the CA that signed the peer's certificate.",
   },
   TLS_CERT_EXPIRED: {
     meaning:
       "A certificate has expired or is not valid yet. The message says whether it is the peer's or this node's.",
-    cure: "Renew the certificate, and check the clocks of both hosts.",
+    advice: "Renew the certificate, and check the clocks of both hosts.",
   },
   TLS_CERT_REJECTED: {
     meaning: "The peer does not accept our certificate.",
-    cure: "Add our CA certificate to the peer's `ca`, or use another certificate.",
+    advice: "Add our CA certificate to the peer's `ca`, or use another certificate.",
   },
   TLS_CERT_REQUIRED: {
     meaning: "One side requires a certificate, and the other sent none.",
-    cure: "Set `cert` and `key` on that side.",
+    advice: "Set `cert` and `key` on that side.",
   },
   TLS_NAME_MISMATCH: {
     meaning: "The certificate is not valid for the host in the node's name.",
-    cure: "Issue a certificate that lists the node's host as a subjectAltName.",
+    advice: "Issue a certificate that lists the node's host as a subjectAltName.",
   },
   TLS_PEER_NOT_TLS: {
     meaning: "The peer does not use TLS on this port.",
-    cure: "Start the peer with `-proto_dist inet_tls`, or connect without TLS.",
+    advice: "Start the peer with `-proto_dist inet_tls`, or connect without TLS.",
   },
   TLS_NEGOTIATION_FAILED: {
     meaning: "The two sides have no TLS version or cipher in common.",
-    cure: "Set the same `minVersion`, `maxVersion` and `ciphers` on both sides.",
+    advice: "Set the same `minVersion`, `maxVersion` and `ciphers` on both sides.",
   },
   TLS_CLOSED: {
     meaning: "The peer closed the connection during the TLS handshake.",
-    cure: "Look for the reason in the peer's log.",
+    advice: "Look for the reason in the peer's log.",
   },
   TLS_OPTIONS_INVALID: {
     meaning: "A certificate, key or TLS option cannot be used.",
-    cure: "Correct the option that the error message names.",
+    advice: "Correct the option that the error message names.",
   },
   TLS_OPTIONS_UNSUPPORTED: {
     meaning: "A TLS option file sets an option that Node.js does not support.",
-    cure: "Check that the node is secure without the option, and then remove the option.",
+    advice: "Check that the node is secure without the option, and then remove the option.",
   },
   TLS_OPTFILE_INVALID: {
     meaning: "The TLS option file is missing or invalid.",
-    cure: "Correct the line or option that the message names.",
+    advice: "Correct the line or option that the message names.",
   },
 } satisfies ErrorFacts;
 

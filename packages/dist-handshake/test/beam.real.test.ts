@@ -275,9 +275,9 @@ describe.each(installedOtps())("OTP $release", (otp) => {
       runInitiator(await tcp(await epmd.lookup("strict")), { local: nameless, peer: "strict@127.0.0.1" });
     const refusal = await ask().catch((error) => error);
     expect(refusal).toEqual(code("HANDSHAKE_NOT_ALLOWED"));
-    const cure = /net_kernel:allow\(.+\)\./.exec(refusal.message)?.[0];
-    expect(cure).toBe("net_kernel:allow(['127.0.0.1']).");
-    await strict.eval(cure!);
+    const advice = /net_kernel:allow\(.+\)\./.exec(refusal.message)?.[0];
+    expect(advice).toBe("net_kernel:allow(['127.0.0.1']).");
+    await strict.eval(advice!);
     await ask();
   });
 });

@@ -83,10 +83,10 @@ describe("hostile peers", () => {
       input("acceptor").map((received) => framed(received, 2)),
     );
     await fc.assert(
-      fc.asyncProperty(bytes, fc.boolean(), async (received, dialling) => {
+      fc.asyncProperty(bytes, fc.boolean(), async (received, dialing) => {
         const stream = new WireDuplex();
-        const local = node(dialling ? "a@h" : "b@h", { cookies });
-        const run = dialling
+        const local = node(dialing ? "a@h" : "b@h", { cookies });
+        const run = dialing
           ? runInitiator(stream, { local, peer: "b@h" })
           : runAcceptor(stream, { local, decide: () => "ok" });
         let error: unknown;

@@ -124,11 +124,11 @@ describe("the stream functions", () => {
       },
     );
     while (sockets.length === 0) await settle(1);
-    const dialled = await runInitiator(sockets[0]!, { local: node("a@h"), peer: "b@h" });
+    const dialed = await runInitiator(sockets[0]!, { local: node("a@h"), peer: "b@h" });
     const b = await accepted;
-    expect(dialled.outcome.peer).toBe("b@h");
+    expect(dialed.outcome.peer).toBe("b@h");
     expect(b.outcome.peer).toBe("a@h");
-    const parts = [dialled.rest];
+    const parts = [dialed.rest];
     await new Promise<void>((resolve) => {
       const check = () => Buffer.concat(parts).toString() === "from b" && resolve();
       sockets[0]!.on("data", (chunk: Buffer) => {

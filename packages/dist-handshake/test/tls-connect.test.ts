@@ -66,11 +66,11 @@ describe("TLS between two of our nodes", () => {
       accepted = acceptTls(other, server);
       accepted.catch(() => undefined);
     });
-    const dialled = await connectTls(socket, client, peer).catch((error: unknown) => error as Error);
+    const dialed = await connectTls(socket, client, peer).catch((error: unknown) => error as Error);
     while (accepted === undefined) await new Promise((resolve) => setImmediate(resolve));
-    if ("destroy" in dialled) dialled.resume().on("error", () => undefined);
+    if ("destroy" in dialed) dialed.resume().on("error", () => undefined);
     const other = await accepted.catch((error: unknown) => error as Error);
-    return { dialled, accepted: other };
+    return { dialed, accepted: other };
   }
 
   it("completes the handshake, and the acceptor can verify the name", async () => {
@@ -150,9 +150,9 @@ describe("TLS between two of our nodes", () => {
       "in its chain that expired on",
     );
     // With TLS 1.3, the client has already finished its handshake when the server refuses it.
-    const { dialled, accepted } = await join(expired, good);
+    const { dialed, accepted } = await join(expired, good);
     expect(accepted).toMatchObject({ message: expect.stringContaining("The peer's certificate is expired") });
-    const run = runInitiator(dialled as TLSSocket, {
+    const run = runInitiator(dialed as TLSSocket, {
       local: node("a@localhost"),
       peer: "b@localhost",
       lengthBytes: 4,
@@ -172,14 +172,14 @@ describe("TLS between two of our nodes", () => {
   });
 
   it("leaves no listeners", async () => {
-    const { dialled, accepted } = await join(good, good);
+    const { dialed, accepted } = await join(good, good);
     await new Promise((resolve) => setImmediate(resolve));
     for (const socket of [accepted]) {
       if (!("destroy" in socket)) throw socket;
       expect(socket.listenerCount("data")).toBe(0);
       expect(socket.listenerCount("secureConnect")).toBe(0);
     }
-    expect(dialled).toHaveProperty("authorized", true);
+    expect(dialed).toHaveProperty("authorized", true);
   });
 
   it.each([
@@ -189,26 +189,26 @@ describe("TLS between two of our nodes", () => {
     ["b@127.0.0.2", false],
     ["b@elsewhere", false],
   ] as const)("requires a certificate for the host of %s", async (peer, fits) => {
-    const { dialled } = await join(good, good, peer);
-    if (fits) expect(dialled).toHaveProperty("authorized", true);
-    else expect(dialled).toEqual(code("TLS_NAME_MISMATCH"));
+    const { dialed } = await join(good, good, peer);
+    if (fits) expect(dialed).toHaveProperty("authorized", true);
+    else expect(dialed).toEqual(code("TLS_NAME_MISMATCH"));
   });
 
   it("can require another name, or none", async () => {
     expect(
-      (await join({ ...good, serverName: "y.nodes.example" }, good, "b@elsewhere")).dialled,
+      (await join({ ...good, serverName: "y.nodes.example" }, good, "b@elsewhere")).dialed,
     ).toHaveProperty("authorized", true);
-    expect((await join({ ...good, serverName: false }, good, "b@elsewhere")).dialled).toHaveProperty(
+    expect((await join({ ...good, serverName: false }, good, "b@elsewhere")).dialed).toHaveProperty(
       "authorized",
       true,
     );
-    expect((await join({ ...good, serverName: "elsewhere" }, good)).dialled).toEqual(
+    expect((await join({ ...good, serverName: "elsewhere" }, good)).dialed).toEqual(
       code("TLS_NAME_MISMATCH"),
     );
   });
 
   it("trusts only the configured CA", async () => {
-    expect((await join({ ...good, ca: stranger.cert }, good)).dialled).toEqual(code("TLS_CERT_UNTRUSTED"));
+    expect((await join({ ...good, ca: stranger.cert }, good)).dialed).toEqual(code("TLS_CERT_UNTRUSTED"));
     expect((await join(good, { ...good, ca: stranger.cert })).accepted).toEqual(code("TLS_CERT_UNTRUSTED"));
     const two = { ...good, ca: [stranger.cert, ca.cert] };
     expect((await join(two, two)).accepted).toHaveProperty("authorized", true);
@@ -235,24 +235,24 @@ describe("TLS between two of our nodes", () => {
   it("accepts every certificate without verify", async () => {
     const theirs = made.certificate("any", stranger, "DNS:nowhere");
     const open = { cert: theirs.cert, key: theirs.key, verify: false, serverName: false } as const;
-    const { dialled, accepted } = await join(open, open);
-    expect(dialled).toHaveProperty("encrypted", true);
+    const { dialed, accepted } = await join(open, open);
+    expect(dialed).toHaveProperty("encrypted", true);
     expect(accepted).toHaveProperty("encrypted", true);
   });
 
   it("refuses an expired certificate", async () => {
     const old = made.certificate("old", ca, "DNS:localhost", -1);
     const side = { ...good, cert: old.cert, key: old.key };
-    expect((await join(good, side)).dialled).toEqual(code("TLS_CERT_EXPIRED"));
+    expect((await join(good, side)).dialed).toEqual(code("TLS_CERT_EXPIRED"));
     expect((await join(side, good)).accepted).toEqual(code("TLS_CERT_EXPIRED"));
   });
 
   it("needs a common version", async () => {
-    const { dialled, accepted } = await join(
+    const { dialed, accepted } = await join(
       { ...good, minVersion: "TLSv1.3" },
       { ...good, maxVersion: "TLSv1.2" },
     );
-    expect(dialled).toEqual(code("TLS_NEGOTIATION_FAILED"));
+    expect(dialed).toEqual(code("TLS_NEGOTIATION_FAILED"));
     expect(accepted).toEqual(code("TLS_NEGOTIATION_FAILED"));
   });
 
@@ -266,8 +266,8 @@ describe("TLS between two of our nodes", () => {
   });
 
   it("recognizes a peer without TLS", async () => {
-    const dialled = await dial((socket) => void socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"));
-    await expect(connectTls(dialled, good, "b@localhost")).rejects.toEqual(code("TLS_PEER_NOT_TLS"));
+    const dialed = await dial((socket) => void socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"));
+    await expect(connectTls(dialed, good, "b@localhost")).rejects.toEqual(code("TLS_PEER_NOT_TLS"));
     let accepted: Promise<TLSSocket> | undefined;
     const plain = await dial((socket) => {
       accepted = acceptTls(socket, good);

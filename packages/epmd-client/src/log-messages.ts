@@ -4,12 +4,12 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const EPMD_LOG = {
   "epmd registration failed": {
     meaning: "The node could not register with epmd, and will try again.",
-    cure: "Check that epmd is running.",
+    advice: "Check that epmd is running.",
   },
   "epmd registration lost": {
     meaning:
       "The connection to epmd was lost. Other nodes cannot find this node until it has registered again.",
-    cure: "Check that epmd is running.",
+    advice: "Check that epmd is running.",
   },
   "epmd registration restored": {
     meaning: "The node is registered with epmd again.",

@@ -10,80 +10,85 @@ import {
 export const ETF_ERRORS = {
   ETF_TRUNCATED: {
     meaning: "The input ends in the middle of a term.",
-    cure: "Pass the complete term.",
+    advice: "Pass the complete term.",
   },
   ETF_VERSION: {
     meaning: "The first byte is not 131, the version byte of the external term format.",
-    cure: "Pass the output of `term_to_binary`.",
+    advice: "Pass the output of `term_to_binary`.",
   },
   ETF_TRAILING_BYTES: {
     meaning: "The input has extra bytes after the term.",
-    cure: "Use `decodePrefix` if the input may contain more than one term.",
+    advice: "Use `decodePrefix` if the input may contain more than one term.",
   },
   ETF_TAG_UNKNOWN: {
     meaning: "A term's type tag is unknown, or is not allowed at that position.",
-    cure: "Check the program that encoded the term. If it runs a newer OTP release, upgrade this package.",
+    advice: "Check the program that encoded the term. If it runs a newer OTP release, upgrade this package.",
   },
   ETF_MALFORMED: {
     meaning:
       "Part of the encoded term is invalid, or the input is not a `Buffer`, a `Uint8Array` or an `ArrayBuffer`.",
-    cure: "Check the program that encoded the term, and pass the bytes unchanged.",
+    advice: "Check the program that encoded the term, and pass the bytes unchanged.",
   },
   ETF_ATOM_INVALID: {
     meaning: "An atom is too long, is not valid UTF-8, or refers to an atom cache entry that does not exist.",
-    cure: "Use a different name. If the error occurred while decoding, check the program that encoded the term.",
+    advice:
+      "Use a different name. If the error occurred while decoding, check the program that encoded the term.",
   },
   ETF_DUPLICATE_KEY: {
     meaning: "A map has the same key twice.",
-    cure: "Remove one of the two entries. If the error occurred while decoding, check the program that encoded the term.",
+    advice:
+      "Remove one of the two entries. If the error occurred while decoding, check the program that encoded the term.",
   },
   ETF_COMPRESSED_INVALID: {
     meaning: "A compressed term is corrupt, or does not expand to the size that its header declares.",
-    cure: "Check the sender.",
+    advice: "Check the sender.",
   },
   ETF_ZLIB_MISSING: {
     meaning: "A term is compressed, or is to be compressed, in a runtime without zlib, such as a browser.",
-    cure: "Pass `inflate` to `decode`, or `deflate` to `encode`. The packages pako and fflate have such functions.",
+    advice:
+      "Pass `inflate` to `decode`, or `deflate` to `encode`. The packages pako and fflate have such functions.",
   },
   ETF_DEPTH_LIMIT: {
     meaning: "A term is nested deeper than `maxDepth`.",
-    cure: "Raise the limit if you expect such terms. When encoding, check that the term does not contain itself.",
+    advice:
+      "Raise the limit if you expect such terms. When encoding, check that the term does not contain itself.",
   },
   ETF_ELEMENTS_LIMIT: {
     meaning: "A term has more than `maxElements` elements.",
-    cure: "Raise the limit if you expect such terms.",
+    advice: "Raise the limit if you expect such terms.",
   },
   ETF_BIGNUM_LIMIT: {
     meaning: "An integer is larger than `maxBignumBytes`.",
-    cure: "Raise the limit if you expect such numbers.",
+    advice: "Raise the limit if you expect such numbers.",
   },
   ETF_INFLATED_LIMIT: {
     meaning: "A compressed term expands to more than `maxInflatedBytes`.",
-    cure: "Raise the limit if you expect such terms.",
+    advice: "Raise the limit if you expect such terms.",
   },
   ETF_UNEXPECTED_TERM: {
     meaning: "The next term does not have the requested type.",
-    cure: "Use `TermReader.term`, which reads a term of any type, or reject the message.",
+    advice: "Use `TermReader.term`, which reads a term of any type, or reject the message.",
   },
   ETF_NUMBER_UNSAFE: {
     meaning: "An integer given as a `number` is beyond 2^53, so it may have been rounded.",
-    cure: "Use a `bigint`, or `new Float(value)`.",
+    advice: "Use a `bigint`, or `new Float(value)`.",
   },
   ETF_UNREPRESENTABLE: {
     meaning: "A value is not a term, or the receiver cannot decode it.",
-    cure: "Build the term with the constructors in `@isthmus/etf`, or with `toTerm` from `@isthmus/client`. If the receiving node is too old to decode the term, upgrade that node.",
+    advice:
+      "Build the term with the constructors in `@isthmus/etf`, or with `toTerm` from `@isthmus/client`. If the receiving node is too old to decode the term, upgrade that node.",
   },
   ETF_SIZE_LIMIT: {
     meaning: "A term or a part of it is too large to encode or to forward.",
-    cure: "Split the term.",
+    advice: "Split the term.",
   },
   ETF_TEXT_INVALID: {
     meaning: "The text passed to `parseTerm` is not a valid literal.",
-    cure: "Correct the text at the line and column that the message gives.",
+    advice: "Correct the text at the line and column that the message gives.",
   },
   ETF_CONVERSION: {
     meaning: "The `erlang_js` adapter cannot convert a value.",
-    cure: "Convert the value to plain data or to a term first.",
+    advice: "Convert the value to plain data or to a term first.",
   },
 } satisfies ErrorFacts;
 

@@ -6,115 +6,122 @@ export const ISTHMUS_ERRORS = {
   CONFIG_INVALID: {
     meaning:
       "The configuration file has errors. `context.problems` lists each error with its line, column, key and message.",
-    cure: "Fix each problem that the message lists.",
+    advice: "Fix each problem that the message lists.",
   },
   CONFIG_UNREADABLE: {
     meaning: "The configuration file is missing, unreadable or too large.",
-    cure: "Correct the file's path or permissions.",
+    advice: "Correct the file's path or permissions.",
   },
   ADMIN_LISTEN_FAILED: {
     meaning: "The admin server cannot listen on its address.",
-    cure: "Set `admin.listen` to an address of this host, with a free port.",
+    advice: "Set `admin.listen` to an address of this host, with a free port.",
   },
   STATUS_UNREACHABLE: {
     meaning: "`isthmus status` got no answer from the bridge.",
-    cure: "Check that the bridge is running and has `admin` in its configuration. If the admin server is not at the default address, pass `--url`.",
+    advice:
+      "Check that the bridge is running and has `admin` in its configuration. If the admin server is not at the default address, pass `--url`.",
   },
   TAP_INVALID: {
     meaning: "`isthmus tap` was given a route that the bridge does not have.",
-    cure: "Use the clusters and the exported name that `isthmus status` shows.",
+    advice: "Use the clusters and the exported name that `isthmus status` shows.",
   },
   ATTACH_TOKEN_INVALID: {
     meaning: "`isthmus attach`: the token is missing or malformed, or the bridge does not accept it.",
-    cure: "Set `ISTHMUS_TOKEN` to `NAME:SECRET`, with a name and its secret from the bridge's `people.allow`.",
+    advice:
+      "Set `ISTHMUS_TOKEN` to `NAME:SECRET`, with a name and its secret from the bridge's `people.allow`.",
   },
   ATTACH_CA_UNKNOWN: {
     meaning:
       "`isthmus attach`: the bridge's certificate is not signed by a trusted certificate authority (CA).",
-    cure: "Pass the CA's certificate with `--ca`.",
+    advice: "Pass the CA's certificate with `--ca`.",
   },
   ATTACH_UNREACHABLE: {
     meaning: "`isthmus attach`: no bridge answers at the URL.",
-    cure: "Check the URL, the network, and the bridge's `trunk.listen`.",
+    advice: "Check the URL, the network, and the bridge's `trunk.listen`.",
   },
   ATTACH_REFUSED: {
     meaning:
       "`isthmus attach`: you are attached from another machine, or the bridge cannot write its record.",
-    cure: "Add `--replace` to end the other connection. If the record is the cause, see the bridge's log.",
+    advice: "Add `--replace` to end the other connection. If the record is the cause, see the bridge's log.",
   },
   ATTACH_NO_NODE: {
     meaning: "`isthmus attach`: the bridge is not connected to the node, or to any node of the cluster.",
-    cure: "Check `--node`, and the cluster's `discovery` in the bridge's configuration.",
+    advice: "Check `--node`, and the cluster's `discovery` in the bridge's configuration.",
   },
   ATTACH_FAILED: {
     meaning:
       "`isthmus attach`: the background process that holds the connection could not start, or has ended.",
-    cure: "The message says why.",
+    advice: "The message says why.",
   },
   LOCAL_NODE_DOWN: {
     meaning: "`isthmus form`: the local BEAM node is not connected.",
-    cure: "Start the node. `isthmus form` reconnects by itself.",
+    advice: "Start the node. `isthmus form` reconnects by itself.",
   },
   LOCAL_NODE_FAILED: {
     meaning: "`isthmus form`: the local BEAM node did not answer in time, or returned an unexpected term.",
-    cure: "Check that the node runs OTP 25 or later and is not overloaded.",
+    advice: "Check that the node runs OTP 25 or later and is not overloaded.",
   },
   PEER_UNREACHABLE: {
     meaning: "`isthmus form`: `net_kernel:connect_node/1` on the local BEAM node returned `false`.",
-    cure: "Try `Node.ping/1` on the local node, and check name resolution, epmd, the firewall and the cookie.",
+    advice:
+      "Try `Node.ping/1` on the local node, and check name resolution, epmd, the firewall and the cookie.",
   },
   DISCOVERY_SILENT: {
     meaning: "`isthmus form --dry-run`: a discovery strategy did not answer in time.",
-    cure: "Raise `--timeout`, and check the strategy's options.",
+    advice: "Raise `--timeout`, and check the strategy's options.",
   },
   REMOVAL_GIVEN_UP: {
     meaning: "`isthmus form`: a node was about to be disconnected, but discovery found it again.",
-    cure: "No action is needed. The node stays connected.",
+    advice: "No action is needed. The node stays connected.",
   },
   LEASE_OPTIONS_INVALID: {
     meaning: "A lease option is invalid.",
-    cure: "Correct the option that the message names.",
+    advice: "Correct the option that the message names.",
   },
   LEASE_FAILED: {
     meaning: "Consul, Kubernetes or PostgreSQL did not answer a request for the lease.",
-    cure: "Check the service's address and the bridge's permissions in that service. `cause` contains the service's answer.",
+    advice:
+      "Check the service's address and the bridge's permissions in that service. `cause` contains the service's answer.",
   },
   LEASE_LOST: {
     meaning: "The lease was not renewed in time, or another process has taken it.",
-    cure: "Acquire the lease again. `isthmus run` does this by itself.",
+    advice: "Acquire the lease again. `isthmus run` does this by itself.",
   },
   ELIXIR_MISSING: {
     meaning: "`isthmus convert`: there is no `elixir` in PATH.",
-    cure: "Install Elixir 1.14 or later, or use `--node`.",
+    advice: "Install Elixir 1.14 or later, or use `--node`.",
   },
   ELIXIR_INVALID: {
     meaning: "`isthmus convert`: the file is not valid Elixir. The message names the line.",
-    cure: "Correct the file.",
+    advice: "Correct the file.",
   },
   ELIXIR_FAILED: {
     meaning: "`isthmus convert`: `elixir` failed, or took too long.",
-    cure: "Use `--env` to set the environment variables that the configuration needs, or use `--node` to read the configuration from a running node.",
+    advice:
+      "Use `--env` to set the environment variables that the configuration needs, or use `--node` to read the configuration from a running node.",
   },
   TOPOLOGIES_MISSING: {
     meaning: "`isthmus convert`: the file has no topologies.",
-    cure: "Pass the project's folder, or the file that configures libcluster.",
+    advice: "Pass the project's folder, or the file that configures libcluster.",
   },
   BEAM_MISSING: {
     meaning: "`isthmus types`: no compiled module was found at this path or with this name.",
-    cure: "Compile the project, and check the path or name.",
+    advice: "Compile the project, and check the path or name.",
   },
   DEBUG_INFO_MISSING: {
     meaning: "`isthmus types`: the compiled modules have no debug information, or it is encrypted.",
-    cure: "Use the `.beam` files in `_build`, or keep the debug information in your release with `strip_beams: false`.",
+    advice:
+      "Use the `.beam` files in `_build`, or keep the debug information in your release with `strip_beams: false`.",
   },
   CLUSTERS_MISSING: {
     meaning: "`isthmus init`: all the given nodes belong to one cluster.",
-    cure: "Add a node of the other cluster. Clusters are guessed from the node names, so if the guess is wrong, write each node as `CLUSTER=NODE`.",
+    advice:
+      "Add a node of the other cluster. Clusters are guessed from the node names, so if the guess is wrong, write each node as `CLUSTER=NODE`.",
   },
   CONFORM_UNREACHABLE: {
     meaning:
       "`isthmus conform`: the first connection to the node failed, or its echo process does not answer.",
-    cure: "Follow the advice in the message. The bytes that were exchanged are printed above the message.",
+    advice: "Follow the advice in the message. The bytes that were exchanged are printed above the message.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;

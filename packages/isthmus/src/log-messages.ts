@@ -6,7 +6,7 @@ export const ISTHMUS_LOG = {
   ...LEASE_LOG,
   "admin request failed": {
     meaning: "The admin server could not answer a request.",
-    cure: "Report the error in `err`.",
+    advice: "Report the error in `err`.",
   },
   "admin server started": {
     meaning: "The admin server listens on `host` and `port`.",
@@ -20,28 +20,29 @@ export const ISTHMUS_LOG = {
   "cluster not left": {
     meaning:
       "`global:disconnect/0` failed, so the local node keeps its connections. That function needs OTP 25.1 or later.",
-    cure: "Stop the node, or upgrade its OTP version.",
+    advice: "Stop the node, or upgrade its OTP version.",
   },
   "discovered port or address not used": {
     meaning:
       "Discovery returned a port or an address, but `isthmus form` cannot use that information. A BEAM always connects to the host in the node's name and asks epmd for the port.",
-    cure: "Run epmd on each host, or start all nodes with the same `-erl_epmd_port`. Then remove `use_port`, `port_path` or `address_path`.",
+    advice:
+      "Run epmd on each host, or start all nodes with the same `-erl_epmd_port`. Then remove `use_port`, `port_path` or `address_path`.",
   },
   "cluster formation failed": {
     meaning: "`isthmus form` could not start its topologies.",
-    cure: "Correct the topology that is named in `err`, then restart `isthmus form`.",
+    advice: "Correct the topology that is named in `err`, then restart `isthmus form`.",
   },
   "configuration not reloaded": {
     meaning: "The old configuration stays active. `reason` lists the problems.",
-    cure: "Fix the problems in `reason`. `isthmus check` shows them too.",
+    advice: "Fix the problems in `reason`. `isthmus check` shows them too.",
   },
   "configuration reloaded": {
     meaning: "The new configuration is active. `restart_required` lists changed keys that need a restart.",
-    cure: "If `restart_required` is present, restart the bridge.",
+    advice: "If `restart_required` is present, restart the bridge.",
   },
   "configuration warning": {
     meaning: "The configuration is valid, but it may allow more than you want, or not do what you expect.",
-    cure: "Read the warning in `reason`. `file` and `line` say where to find the setting.",
+    advice: "Read the warning in `reason`. `file` and `line` say where to find the setting.",
   },
   "discovered nodes changed": {
     meaning: "Discovery has added or removed nodes.",
@@ -64,35 +65,37 @@ export const ISTHMUS_LOG = {
   "lease state not read": {
     meaning:
       "This bridge could not read the previous bridge's state from the database. The proxy pids that the previous bridge created no longer work. The lease itself is valid.",
-    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user.",
+    advice: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user.",
   },
   "lease state not saved": {
     meaning:
       "The database refused to store the state that a standby needs in order to take over. The lease itself stays valid.",
-    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user, or allow that user to create the table.",
+    advice:
+      "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user, or allow that user to create the table.",
   },
   "local node connected": {
     meaning: "`isthmus form` is connected to the local BEAM node.",
   },
   "local node disconnected": {
     meaning: "The local BEAM node has stopped or is unreachable. `isthmus form` keeps trying to reconnect.",
-    cure: "Start the node.",
+    advice: "Start the node.",
   },
   "local node not responding": {
     meaning: "The local BEAM node accepts connections, but does not answer calls.",
-    cure: "Check whether the node is overloaded.",
+    advice: "Check whether the node is overloaded.",
   },
   "log lines lost": {
     meaning:
       "Log lines were dropped because the disk was full or the log's reader stalled. `lines` says how many.",
-    cure: "Free some disk space, or check the program that reads the log.",
+    advice: "Free some disk space, or check the program that reads the log.",
   },
   "node connected": {
     meaning: "A node is connected.",
   },
   "node disconnected": {
     meaning: "The connection to a node has closed. Its links and monitors ended with `noconnection`.",
-    cure: "`reason` says why the connection closed. If you did not stop the node, check that it is running. The bridge reconnects by itself.",
+    advice:
+      "`reason` says why the connection closed. If you did not stop the node, check that it is running. The bridge reconnects by itself.",
   },
   "node event subscription lost": {
     meaning:
@@ -104,16 +107,17 @@ export const ISTHMUS_LOG = {
   },
   "node list request failed": {
     meaning: "The local node did not return its list of connected nodes. `isthmus form` will ask again.",
-    cure: "Check whether the node is overloaded.",
+    advice: "Check whether the node is overloaded.",
   },
   "node removal postponed": {
     meaning:
       "Discovery no longer reports a node that is still running. The node stays connected, because disconnecting it would make `global` split the cluster.",
-    cure: "Stop the removed node.",
+    advice: "Stop the removed node.",
   },
   "policy not enforced": {
     meaning: "`policy_mode` is `log`, so the bridge forwards even the signals that the policy denies.",
-    cure: "Set `policy_mode: enforce` once the message `signal would be denied` no longer appears in the log.",
+    advice:
+      "Set `policy_mode: enforce` once the message `signal would be denied` no longer appears in the log.",
   },
   "reload requested": {
     meaning: "The process received SIGHUP.",
@@ -123,7 +127,7 @@ export const ISTHMUS_LOG = {
   },
   "shutdown failed": {
     meaning: "An error occurred during the shutdown.",
-    cure: "Report the error in `err`.",
+    advice: "Report the error in `err`.",
   },
   "shutdown forced": {
     meaning: "A second SIGTERM or SIGINT ended the process before the shutdown had finished.",
@@ -133,11 +137,11 @@ export const ISTHMUS_LOG = {
   },
   "start failed": {
     meaning: "The bridge holds the lease, but cannot start. It releases the lease and tries again.",
-    cure: "Fix the problem in `reason`.",
+    advice: "Fix the problem in `reason`.",
   },
   "unexpected error": {
     meaning: "An uncaught error has ended the process.",
-    cure: "Restart the process, and file a bug report that includes the `err` field.",
+    advice: "Restart the process, and file a bug report that includes the `err` field.",
   },
   "waiting for lease": {
     meaning: "Another bridge is active, or the lease service has not answered yet.",

@@ -43,7 +43,7 @@ export async function firewallProblem(
     return answer instanceof Tuple && answer.elements[1] === atom("timeout");
   };
   try {
-    const ports = await dialledPorts(cluster, call);
+    const ports = await dialedPorts(cluster, call);
     const port = ports[(await Promise.all(ports.map(isDropped))).indexOf(true)];
     if (port === undefined) return undefined;
     return `Connections from ${node} to ${host}:${port} get no answer, probably because a firewall drops them. This can keep the bridge from reconnecting. When both sides connect at once, Erlang keeps the attempt of the node whose name sorts last, and here that is the attempt that hangs. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
@@ -56,7 +56,7 @@ export async function firewallProblem(
  * The ports on the bridge's host that the node will connect to. A port that is chosen only when the bridge starts is
  * not included.
  */
-async function dialledPorts({ epmd, listen }: OwnClusterOptions, call: CallNode): Promise<number[]> {
+async function dialedPorts({ epmd, listen }: OwnClusterOptions, call: CallNode): Promise<number[]> {
   const fixed = await portArgument("erl_epmd_port", call);
   if (fixed !== undefined) return [fixed];
   const epmdPort = (await portArgument("epmd_port", call)) ?? DEFAULT_EPMD_PORT;

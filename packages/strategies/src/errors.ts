@@ -5,69 +5,69 @@ import { codesOf, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/internal";
 export const STRATEGIES_ERRORS = {
   STRATEGY_OPTIONS_INVALID: {
     meaning: "An option of a strategy or topology is unknown or has an invalid value.",
-    cure: "Correct the option that the message names.",
+    advice: "Correct the option that the message names.",
   },
   STRATEGY_UNKNOWN: {
     meaning: "No strategy has this name.",
-    cure: "Use one of the strategy names that the error message lists.",
+    advice: "Use one of the strategy names that the error message lists.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
   DISCOVERY_FAILED: {
     meaning: "A discovery source is unreachable, or its answer is invalid.",
-    cure: "Check the source that the message names. Discovery keeps retrying.",
+    advice: "Check the source that the message names. Discovery keeps retrying.",
   },
   HTTP_FAILED: {
     meaning: "An HTTP service is unreachable or too slow, or its response is too large.",
-    cure: "Check the URL and the network.",
+    advice: "Check the URL and the network.",
   },
   HTTP_STATUS: {
     meaning: "An HTTP service answered with a status other than 2xx (`context.status`).",
-    cure: "For 401 or 403, check the token and its permissions. For 404, check the URL.",
+    advice: "For 401 or 403, check the token and its permissions. For 404, check the URL.",
   },
   HTTP_BODY_INVALID: {
     meaning: "An HTTP service sent a response that the strategy does not understand.",
-    cure: "Check that the URL points to the right service.",
+    advice: "Check that the URL points to the right service.",
   },
   STRATEGY_FAILED: {
     meaning: "A strategy threw an error that is not an `IsthmusError`.",
-    cure: "Fix the strategy. The original error is in `cause`.",
+    advice: "Fix the strategy. The original error is in `cause`.",
   },
   CONNECT_FAILED: {
     meaning: "The connect hook threw an error that is not an `IsthmusError`.",
-    cure: "Check that the node is running and reachable. The original error is in `cause`.",
+    advice: "Check that the node is running and reachable. The original error is in `cause`.",
   },
   CONNECT_TIMEOUT: {
     meaning: "The connect hook took too long and was aborted.",
-    cure: "Check the network to the node, or raise `connectTimeoutMs`.",
+    advice: "Check the network to the node, or raise `connectTimeoutMs`.",
   },
   CONNECT_IGNORED: {
     meaning: "The BEAM node that was asked to connect to another node is not running in distributed mode.",
-    cure: "Start that BEAM with a node name (`--name` or `--sname`).",
+    advice: "Start that BEAM with a node name (`--name` or `--sname`).",
   },
   CONNECT_ABORTED: {
     meaning:
       "A connection attempt was canceled because the topology no longer lists the node, or because the topology is stopping or draining.",
-    cure: "No action is needed.",
+    advice: "No action is needed.",
   },
   DISCONNECT_FAILED: {
     meaning: "The disconnect hook threw an error that is not an `IsthmusError`.",
-    cure: "No action is needed, because the disconnect is retried. The original error is in `cause`.",
+    advice: "No action is needed, because the disconnect is retried. The original error is in `cause`.",
   },
   TOPOLOGY_EXISTS: {
     meaning: "A topology with this name already exists.",
-    cure: "Replace the existing topology, or remove it first.",
+    advice: "Replace the existing topology, or remove it first.",
   },
   TOPOLOGY_UNKNOWN: {
     meaning: "No topology has this name.",
-    cure: "Use one of the topology names that the error message lists.",
+    advice: "Use one of the topology names that the error message lists.",
   },
   CLUSTER_STOPPED: {
     meaning: "The cluster was stopped.",
-    cure: "Start a new cluster with `startCluster`.",
+    advice: "Start a new cluster with `startCluster`.",
   },
   ENVIRONMENT_INVALID: {
     meaning: "An environment variable is missing, unknown, or has an invalid value.",
-    cure: "Set or correct the variable that the message names.",
+    advice: "Set or correct the variable that the message names.",
   },
 } satisfies ErrorFacts;
 

@@ -4,19 +4,19 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const STRATEGIES_LOG = {
   "cannot connect": {
     meaning: "The connection to a discovered node failed. It will be retried.",
-    cure: "Check the node name, the cookie, epmd and the firewall.",
+    advice: "Check the node name, the cookie, epmd and the firewall.",
   },
   "cannot list nodes": {
     meaning: "The BEAM node that makes the connections did not return its list of connected nodes.",
-    cure: "Check that the BEAM node is running and is not overloaded.",
+    advice: "Check that the BEAM node is running and is not overloaded.",
   },
   "cannot query kubernetes (unauthorized)": {
     meaning: "The API server does not accept the token.",
-    cure: "Check the service account and its role.",
+    advice: "Check the service account and its role.",
   },
   "cluster events listener failed": {
     meaning: "A listener that you passed to `onPublished` threw an error.",
-    cure: "Fix the listener. The `err` field has the stack trace.",
+    advice: "Fix the listener. The `err` field has the stack trace.",
   },
   "cluster events message ignored": {
     meaning: "A process sent an unknown request to `Cluster.Events`.",
@@ -38,33 +38,34 @@ export const STRATEGIES_LOG = {
   },
   "discovery failed": {
     meaning: "A strategy could not get the list of nodes. The last known nodes are kept.",
-    cure: "Check the service that the strategy queries.",
+    advice: "Check the service that the strategy queries.",
   },
   "discovery incomplete": {
     meaning:
       "Some of a strategy's discovery sources are not responding. The nodes that these sources last listed are kept.",
-    cure: "Check the sources that the log entry names.",
+    advice: "Check the sources that the log entry names.",
   },
   "discovery works again": {
     meaning: "Discovery succeeded after an earlier failure.",
   },
   "droplet without address skipped": {
     meaning: "A droplet has no address in the chosen network.",
-    cure: "Check the strategy's `network` option.",
+    advice: "Check the strategy's `network` option.",
   },
   "endpoint slices not readable": {
     meaning:
       "The API does not let this service account list EndpointSlices. The strategy falls back to Endpoints, which are deprecated.",
-    cure: "Add the resource `endpointslices` in the API group `discovery.k8s.io` to the service account's Role.",
+    advice:
+      "Add the resource `endpointslices` in the API group `discovery.k8s.io` to the service account's Role.",
   },
   "endpoints truncated": {
     meaning:
       "Some pods are missing, because Kubernetes lists at most 1,000 addresses in an Endpoints object.",
-    cure: "Set `ip_lookup_mode` to `endpoint_slices`.",
+    advice: "Set `ip_lookup_mode` to `endpoint_slices`.",
   },
   "event listener failed": {
     meaning: "One of your event listeners threw an error. The other listeners are still called.",
-    cure: "Fix the listener. The `err` field has the stack trace.",
+    advice: "Fix the listener. The `err` field has the stack trace.",
   },
   "goodbye not sent": {
     meaning: "This node could not announce its shutdown. Other nodes will notice when its heartbeats stop.",
@@ -72,20 +73,20 @@ export const STRATEGIES_LOG = {
   "gossip packet dropped": {
     meaning:
       "A gossip packet was ignored, because it is not a valid heartbeat from a node with the same secret. The `kind` field gives the reason.",
-    cure: "If the sender is one of your nodes, give it the same secret.",
+    advice: "If the sender is one of your nodes, give it the same secret.",
   },
   "gossip rate limit exceeded": {
     meaning:
       "The address in `sender` sends far more packets than a node would. The extra packets are dropped.",
-    cure: "Find out what runs at that address. It may be flooding the network on purpose.",
+    advice: "Find out what runs at that address. It may be flooding the network on purpose.",
   },
   "gossip without secret or allowed_nodes": {
     meaning: "Anyone on the network can make this node dial any node name.",
-    cure: "Set `secret` or `allowed_nodes`.",
+    advice: "Set `secret` or `allowed_nodes`.",
   },
   "heartbeat not sent": {
     meaning: "A heartbeat could not be sent, so other nodes may conclude that this node has stopped.",
-    cure: "For `gossip`, check the network. For `postgres`, check the database.",
+    advice: "For `gossip`, check the network. For `postgres`, check the database.",
   },
   "heartbeats sent again": {
     meaning: "Heartbeats are being sent again after an earlier failure.",
@@ -95,23 +96,23 @@ export const STRATEGIES_LOG = {
   },
   "host does not answer": {
     meaning: "The host's epmd does not answer. The nodes that it last listed are kept.",
-    cure: "Check that the host is up and that epmd is running on it.",
+    advice: "Check that the host is up and that epmd is running on it.",
   },
   "invalid node name skipped": {
     meaning: "A discovery source listed something that is not a valid node name.",
-    cure: "Correct the entry in the discovery source.",
+    advice: "Correct the entry in the discovery source.",
   },
   "invalid notification ignored": {
     meaning: "A database notification has an unknown format.",
-    cure: "Check whether another application uses the same channel.",
+    advice: "Check whether another application uses the same channel.",
   },
   "max_nodes reached": {
     meaning: "The number of known nodes has reached `max_nodes`. Further nodes are ignored.",
-    cure: "Raise `max_nodes`, or set `secret` if the heartbeats come from nodes that are not yours.",
+    advice: "Raise `max_nodes`, or set `secret` if the heartbeats come from nodes that are not yours.",
   },
   "metadata service failed": {
     meaning: "Rancher's metadata service does not answer.",
-    cure: "Check that the container can reach the metadata service.",
+    advice: "Check that the container can reach the metadata service.",
   },
   "missing nodes kept": {
     meaning:
@@ -120,7 +121,7 @@ export const STRATEGIES_LOG = {
   "no node has a matching name": {
     meaning:
       "None of the nodes on a host matches `node_basename`. The `nodes` field shows what the host's epmd lists.",
-    cure: "Correct `node_basename`, or start the nodes with names that match it.",
+    advice: "Correct `node_basename`, or start the nodes with names that match it.",
   },
   "node discovered": {
     meaning: "A strategy has found a new node.",
@@ -128,19 +129,19 @@ export const STRATEGIES_LOG = {
   "node limit reached": {
     meaning:
       "More nodes have announced themselves than the `postgres` strategy can track. Further nodes are ignored.",
-    cure: "Check whether another application sends notifications on the same channel.",
+    advice: "Check whether another application sends notifications on the same channel.",
   },
   "node not in allowed_nodes": {
     meaning: "A heartbeat was ignored, because its node name does not match `allowed_nodes`.",
-    cure: "Add the node to `allowed_nodes` if it belongs to the cluster.",
+    advice: "Add the node to `allowed_nodes` if it belongs to the cluster.",
   },
   "pods without host name skipped": {
     meaning: "Some pods have no host name, which `mode: hostname` needs.",
-    cure: "Set `hostname` and `subdomain` in the pod spec, or use another `mode`.",
+    advice: "Set `hostname` and `subdomain` in the pod spec, or use another `mode`.",
   },
   "selector matches nothing": {
     meaning: "No Kubernetes object matches the label selector, so there is no node to connect to.",
-    cure: "Compare `selector` and `namespace` with the labels of your service.",
+    advice: "Compare `selector` and `namespace` with the labels of your service.",
   },
   "silent node disconnected": {
     meaning: "A node was disconnected because discovery no longer lists it and it did not respond.",
@@ -151,27 +152,28 @@ export const STRATEGIES_LOG = {
   "source has no node": {
     meaning:
       "A discovery source found no instance with a usable address. The `wanted` field shows the query.",
-    cure: "Check the names in the options and the health checks. With Consul, also check the token's permissions.",
+    advice:
+      "Check the names in the options and the health checks. With Consul, also check the token's permissions.",
   },
   "strategy stop failed": {
     meaning: "A strategy threw an error when it was stopped.",
-    cure: "If it is a built-in strategy, report a bug and include the `err` field.",
+    advice: "If it is a built-in strategy, report a bug and include the `err` field.",
   },
   "subscriber limit reached": {
     meaning: "Too many processes subscribe to cluster events.",
-    cure: "Look for a process that subscribes in a loop, or raise the limit.",
+    advice: "Look for a process that subscribes in a loop, or raise the limit.",
   },
   "service not found": {
     meaning: "One of the ECS services does not exist. The tasks of the other services are still found.",
-    cure: "Create the service, or correct its name in the strategy's `service` option.",
+    advice: "Create the service, or correct its name in the strategy's `service` option.",
   },
   "tasks without awsvpc skipped": {
     meaning: "ECS tasks with the network mode `bridge` or `host` have no address of their own.",
-    cure: "Run the tasks in the `awsvpc` network mode, or use the `cloud-map` or `ec2` strategy.",
+    advice: "Run the tasks in the `awsvpc` network mode, or use the `cloud-map` or `ec2` strategy.",
   },
   "watch forbidden": {
     meaning: "The service account is not allowed to watch for changes, so the strategy polls instead.",
-    cure: "Add the verb `watch` to the service account's Role.",
+    advice: "Add the verb `watch` to the service account's Role.",
   },
   "watch interrupted": {
     meaning: "The watch connection to the Kubernetes API server was lost. It will be reopened.",

@@ -4,20 +4,20 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const TRUNK_LOG = {
   "trunk cannot connect": {
     meaning: "The connection to the other site failed. The trunk keeps trying.",
-    cure: "The `reason` field says what to check.",
+    advice: "The `reason` field says what to check.",
   },
   "trunk cannot listen over NATS": {
     meaning:
       "Other sites cannot reach this site, because the NATS server has denied its subscription. The trunk keeps trying.",
-    cure: "Allow the NATS user to subscribe to the subject in `reason`.",
+    advice: "Allow the NATS user to subscribe to the subject in `reason`.",
   },
   "trunk cannot reach NATS": {
     meaning: "No NATS server accepted a connection. The trunk keeps trying.",
-    cure: "Check the server addresses and the credentials.",
+    advice: "Check the server addresses and the credentials.",
   },
   "trunk handshake failed": {
     meaning: "A connection from `address` was refused.",
-    cure: "Check that both sites agree on the site names and on the secret or certificates.",
+    advice: "Check that both sites agree on the site names and on the secret or certificates.",
   },
   "trunk listens over NATS": {
     meaning: "The trunk is connected to the NATS server.",
@@ -27,12 +27,12 @@ export const TRUNK_LOG = {
   },
   "trunk lost NATS": {
     meaning: "The connection to the NATS server broke. The trunk reconnects.",
-    cure: "Check the NATS server.",
+    advice: "Check the NATS server.",
   },
   "trunk lost": {
     meaning:
       "The session with a site has expired. All process links and monitors to that site ended with `noconnection`.",
-    cure: "Check the network between the sites.",
+    advice: "Check the network between the sites.",
   },
   "trunk resumed": {
     meaning: "The session continues over a new connection. Nothing is lost.",

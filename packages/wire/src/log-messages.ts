@@ -5,10 +5,10 @@ export const WIRE_LOG = {
   "log lines omitted": {
     meaning:
       "The message in the `of` field was logged too often, so further lines were left out. The limit is 200 lines in 30 seconds, or 50 lines about one node or address.",
-    cure: "Check the node or address in the `lastSource` field. It may be flooding the log on purpose.",
+    advice: "Check the node or address in the `lastSource` field. It may be flooding the log on purpose.",
   },
   "no new connections accepted": {
     meaning: "An operating system limit prevents new connections. Existing connections are not affected.",
-    cure: "Raise the limit that `reason` names.",
+    advice: "Raise the limit that `reason` names.",
   },
 } satisfies LogFacts;

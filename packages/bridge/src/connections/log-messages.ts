@@ -5,7 +5,7 @@ export const EMBEDDED_EPMD_LOG = {
   "epmd address not available": {
     meaning:
       "The embedded epmd cannot listen on a cluster's address, so other hosts may be unable to find the nodes on the bridge's host.",
-    cure: "Stop the program that uses the port, or correct `listen.host`.",
+    advice: "Stop the program that uses the port, or correct `listen.host`.",
   },
   "epmd addresses changed": {
     meaning:
@@ -14,6 +14,6 @@ export const EMBEDDED_EPMD_LOG = {
   "node depends on embedded epmd": {
     meaning:
       "A node that is not part of the bridge has registered with the embedded epmd. Other nodes cannot connect to that node while the bridge is down.",
-    cure: "Start epmd before the bridge (`epmd -daemon`), or set `epmd.embedded: never`.",
+    advice: "Start epmd before the bridge (`epmd -daemon`), or set `epmd.embedded: never`.",
   },
 } satisfies LogFacts;

@@ -14,7 +14,7 @@ import { FIRST_INDEX, type RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
 import { NamesAtNode } from "../router/announced-nodes.ts";
 import type { Router } from "../router/router.ts";
-import { MirrorDialler } from "./mirror-dialler.ts";
+import { MirrorDialer } from "./mirror-dialer.ts";
 import { MirrorRouter } from "./mirror-router.ts";
 import { retire, untilStarted } from "./retirement.ts";
 
@@ -48,7 +48,7 @@ export interface MirrorContext {
   readonly visible: boolean;
   /**
    * Starts the mirror's node.
-   * @param replaced see {@link MirrorDiallerContext.replaced}
+   * @param replaced see {@link MirrorDialerContext.replaced}
    * @throws IsthmusError when it cannot start
    */
   readonly startMirrorNode: (
@@ -74,7 +74,7 @@ export class Mirror {
   readonly #atom: Atom;
   #remote: RemoteNode<ClusterNames> | undefined;
   #node: HiddenNode | undefined;
-  #dialler: MirrorDialler | undefined;
+  #dialer: MirrorDialer | undefined;
   #timer: Timer | undefined;
   #router: MirrorRouter | undefined;
   #attempts = 0;
@@ -149,7 +149,7 @@ export class Mirror {
   #leave(): void {
     this.#leaving = true;
     this.#timer?.cancel();
-    this.#dialler?.close();
+    this.#dialer?.close();
   }
 
   /** Stops sending the node's signals through this mirror. */
@@ -233,7 +233,7 @@ export class Mirror {
     from.mirrors.set(this.#atom, node);
     from.map.rename(remote, this.#atom, word);
     logger.info({ cluster: from.id, mirror: this.name, of: this.of, port: node.port }, "mirror started");
-    if (dials) this.#dialler = new MirrorDialler({ from, node, visible, replaced, logger, clock });
+    if (dials) this.#dialer = new MirrorDialer({ from, node, visible, replaced, logger, clock });
   }
 
   /**

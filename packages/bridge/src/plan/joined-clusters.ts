@@ -36,7 +36,7 @@ export function joinedClusters({
   return joined;
 }
 
-/** The name of the link. Both sites compute the same name, because both put the dialling site's cluster first. */
+/** The name of the link. Both sites compute the same name, because both put the dialing site's cluster first. */
 export function linkName(
   { own, remote, link }: Pick<JoinedClusters, "own" | "remote" | "link">,
   dials: boolean,

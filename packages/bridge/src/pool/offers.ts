@@ -12,7 +12,7 @@ export class Offers {
   /** Whether the bridge is connected to all the clusters that it dials. */
   readonly reachesAll: boolean;
   readonly #routers: readonly Router[];
-  readonly #dialled: ReadonlySet<BridgedCluster>;
+  readonly #dialed: ReadonlySet<BridgedCluster>;
   readonly #exports = new Map<
     Router,
     { readonly served: readonly Served[]; readonly offers: readonly Offer[] }
@@ -21,13 +21,13 @@ export class Offers {
 
   constructor(
     routers: readonly Router[],
-    dialled: ReadonlySet<BridgedCluster>,
+    dialed: ReadonlySet<BridgedCluster>,
     surcharge: ServiceContext["surcharge"],
   ) {
     this.#routers = routers;
-    this.#dialled = dialled;
+    this.#dialed = dialed;
     const dials = new Map<BridgedCluster, (node: string) => boolean>(
-      routers.map((one) => [one, (node) => dialled.has(one) && (one.isRemote || one.dials(node))]),
+      routers.map((one) => [one, (node) => dialed.has(one) && (one.isRemote || one.dials(node))]),
     );
     const isGuest = (target: Target): boolean =>
       !target.parts.choice.nodes.some(
@@ -39,7 +39,7 @@ export class Offers {
     }
     const isConnected = (one: Router): boolean =>
       isReachable(one) && one.node.nodes().some(({ node }) => dials.get(one)!(node));
-    this.reachesAll = routers.every((one) => !dialled.has(one) || isConnected(one));
+    this.reachesAll = routers.every((one) => !dialed.has(one) || isConnected(one));
     // Every cluster sees these groups, so they hold a hash instead of the cluster's name.
     this.#connections = routers.map((one) =>
       offer(bridgeGroup("connected", seedOf(one.id)), {
@@ -56,7 +56,7 @@ export class Offers {
    */
   listedIn(cluster: Router): Offer[] {
     const hosted = this.#routers
-      .filter((from) => from !== cluster && (from.isRemote || !this.#dialled.has(from)))
+      .filter((from) => from !== cluster && (from.isRemote || !this.#dialed.has(from)))
       .flatMap((from) => {
         const { served, offers } = this.#exports.get(from)!;
         const here = served.filter(({ target }) => target.cluster === cluster);

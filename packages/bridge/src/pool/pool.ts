@@ -65,7 +65,7 @@ export interface PoolSettings {
   /** The clusters whose nodes are running. */
   readonly routers: readonly Router[];
   /** The clusters that the bridge should be connected to at all times. */
-  readonly dialled: ReadonlySet<BridgedCluster>;
+  readonly dialed: ReadonlySet<BridgedCluster>;
   /** The nodes that discovery names in a cluster. */
   discovered(cluster: Router): readonly string[];
 }
@@ -86,7 +86,7 @@ export class Pool {
     name: undefined,
     rolloutCheck: true,
     routers: [],
-    dialled: new Set(),
+    dialed: new Set(),
     discovered: () => [],
   };
   #unsubscribes: (() => void)[] = [];
@@ -162,10 +162,10 @@ export class Pool {
       .map((list) => list.status())
       .map((one) => (isBlind ? { ...one, unready: NOT_LISTED } : one));
     // A cluster that the bridges do not dial lists only those that its nodes happen to have called.
-    const dialled = new Set(Array.from(this.#settings.dialled, ({ id }) => id));
+    const dialed = new Set(Array.from(this.#settings.dialed, ({ id }) => id));
     const listed = clusters.filter(({ listedOn }) => listedOn > 0);
-    const counted = listed.some(({ cluster }) => dialled.has(cluster))
-      ? listed.filter(({ cluster }) => dialled.has(cluster))
+    const counted = listed.some(({ cluster }) => dialed.has(cluster))
+      ? listed.filter(({ cluster }) => dialed.has(cluster))
       : listed;
     const others = counted.length === 0 ? 0 : Math.min(...counted.map(({ others }) => others.length));
     const size = others + (this.#isStopping ? 0 : 1);
@@ -277,9 +277,9 @@ export class Pool {
 
   /** Whether a new bridge has reached none of the nodes on which it could compare itself with the others. */
   #isBlind(): boolean {
-    const own = this.#settings.routers.filter((one) => !one.isRemote && this.#settings.dialled.has(one));
-    const isDialling = (one: Router): boolean => one.node.nodes().some(({ node }) => one.dials(node));
-    return this.#isNew && own.length > 0 && !own.some(isDialling);
+    const own = this.#settings.routers.filter((one) => !one.isRemote && this.#settings.dialed.has(one));
+    const isDialing = (one: Router): boolean => one.node.nodes().some(({ node }) => one.dials(node));
+    return this.#isNew && own.length > 0 && !own.some(isDialing);
   }
 
   #leftOut(): LeftOutNode[] {
@@ -301,8 +301,8 @@ export class Pool {
   #update(): void {
     this.#updateTimer?.cancel();
     this.#updateTimer = undefined;
-    const { routers, dialled } = this.#settings;
-    const offers = new Offers(routers, dialled, (cluster) =>
+    const { routers, dialed } = this.#settings;
+    const offers = new Offers(routers, dialed, (cluster) =>
       this.#leaving.has(cluster) ? this.#leaving.get(cluster) : 0,
     );
     const lists = this.#clusters();

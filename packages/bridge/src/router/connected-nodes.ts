@@ -14,7 +14,7 @@ const MAX_SEEN = 1000;
 interface SeenNode {
   readonly creation: number;
   readonly isBridge: boolean;
-  /** The address that the node connected from, or that we dialled. */
+  /** The address that the node connected from, or that we dialed. */
   readonly address: string;
   /** The atoms and functions that the node already knows. */
   readonly budget: NameBudget;

@@ -238,7 +238,7 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Deregisters from epmd and stops listening and dialling. It then waits up to `timeout` for all
+   * Deregisters from epmd and stops listening and dialing. It then waits up to `timeout` for all
    * links, monitors and calls between clusters to end. Call {@link Bridge.close} afterwards.
    */
   async drain(timeout: Timeout): Promise<void> {
@@ -338,7 +338,7 @@ export class Bridge implements AsyncDisposable {
       name: pool?.name,
       rolloutCheck: options.pool?.rolloutCheck !== false,
       routers,
-      dialled: new Set(routers.filter(({ id }) => this.#isDialled(id))),
+      dialed: new Set(routers.filter(({ id }) => this.#isDialed(id))),
       discovered: ({ id }) =>
         this.#members
           .get(id)
@@ -348,7 +348,7 @@ export class Bridge implements AsyncDisposable {
   }
 
   /** Whether the bridge is meant to be connected to a cluster at all times, rather than when a client comes. */
-  #isDialled(id: string): boolean {
+  #isDialed(id: string): boolean {
     const cluster = this.#plan.options.clusters[id]!;
     if (isRemote(cluster)) return true;
     return this.#hosts(id).length > 0 || Object.keys(cluster.discovery ?? {}).length > 0;

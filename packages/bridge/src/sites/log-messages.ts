@@ -5,6 +5,7 @@ export const PEOPLE_LOG = {
   "record not written": {
     meaning:
       "The file in `people.record` cannot be written. Everyone who was attached is disconnected, and other traffic goes on.",
-    cure: "Free some disk space, or correct the path or its permissions. People can then attach again without a reload.",
+    advice:
+      "Free some disk space, or correct the path or its permissions. People can then attach again without a reload.",
   },
 } satisfies LogFacts;

@@ -193,12 +193,12 @@ async function join(from: HiddenNode | RawPeer, to: HiddenNode): Promise<void> {
   const [dialing, accepting] = duplexPair();
   dialing.once("close", () => accepting.destroy());
   accepting.once("close", () => dialing.destroy());
-  const [dialled, accepted] = await Promise.all([
+  const [dialed, accepted] = await Promise.all([
     runInitiator(dialing, { local: localSide(from), peer: to.name }),
     runAcceptor(accepting, { local: localSide(to), decide: () => "ok" }),
   ]);
   to.adopt({ stream: accepting, ...accepted });
-  from.adopt({ stream: dialing, ...dialled });
+  from.adopt({ stream: dialing, ...dialed });
 }
 
 function localSide(node: HiddenNode | RawPeer): LocalSide {

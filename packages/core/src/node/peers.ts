@@ -22,11 +22,11 @@ import { traced } from "../net/trace.ts";
 import { type AssignedName, AssignedNames } from "./assigned-names.ts";
 import { acceptFailed, connectFailed } from "./diagnostics.ts";
 import type { Dialled } from "./dial.ts";
-import { Dialler, type DiallerOptions } from "./dialler.ts";
+import { Dialer, type DialerOptions } from "./dialer.ts";
 import { type OwnAttempt, SimultaneousConnects } from "./simultaneous.ts";
 
 /** The node's identity and limits, and the callbacks through which {@link Peers} reports to it. */
-export interface PeersOptions extends DiallerOptions {
+export interface PeersOptions extends DialerOptions {
   readonly creation: () => number;
   readonly flags: bigint;
   readonly cookies: (peer: string) => readonly Cookie[];
@@ -69,13 +69,13 @@ export class Peers implements ConnectionSink {
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
   readonly #simultaneous = new SimultaneousConnects(() => this.#options);
-  readonly #dialler = new Dialler(
+  readonly #dialer = new Dialer(
     () => this.#options,
     () => this.#local(),
   );
   readonly #names = new AssignedNames();
   /** The number of outgoing attempts in flight. */
-  #dialling = 0;
+  #dialing = 0;
   #closed = false;
 
   constructor(options: PeersOptions) {
@@ -159,12 +159,12 @@ export class Peers implements ConnectionSink {
             "too many operations are already waiting for the connection. Raise maxQueuedPerNode",
           ),
         );
-    } else if (this.#dialling >= maxDialling) {
+    } else if (this.#dialing >= maxDialling) {
       run(
         undefined,
         noConnection(
           node.text,
-          `${this.#dialling} other connection attempts are already in progress. Raise maxDialling`,
+          `${this.#dialing} other connection attempts are already in progress. Raise maxDialling`,
         ),
       );
     } else {
@@ -289,7 +289,7 @@ export class Peers implements ConnectionSink {
     if (state?.t === "up" && state.connection === connection) {
       this.#states.delete(connection.peer);
       this.#names.lost(connection.peer.text);
-      if (this.#dialler.lost(connection.peer.text)) this.#nameLost(connection.peer.text);
+      if (this.#dialer.lost(connection.peer.text)) this.#nameLost(connection.peer.text);
     }
     this.#options.onDown(connection, reason);
   }
@@ -318,16 +318,16 @@ export class Peers implements ConnectionSink {
 
   async #dial(node: Atom, state: Dialing, waitedMs = 0): Promise<void> {
     const options = this.#options;
-    this.#dialling++;
+    this.#dialing++;
     try {
-      const { stream, outcome, rest } = await this.#dialler.dial(node.text, {
+      const { stream, outcome, rest } = await this.#dialer.dial(node.text, {
         signal: state.abort.signal,
         beforeHandshake: () => this.#simultaneous.giveWay(node, state),
       });
       if (this.#states.get(node) === state) this.#up(stream, outcome, rest);
       else {
         stream.destroy();
-        this.#dialler.lost(node.text);
+        this.#dialer.lost(node.text);
       }
     } catch (error) {
       if (this.#states.get(node) !== state) return;
@@ -345,7 +345,7 @@ export class Peers implements ConnectionSink {
       else if (!this.#simultaneous.retry(state, waitedMs, redial))
         this.#failed(node, state, this.#simultaneous.blockedBy(node.text, reason));
     } finally {
-      this.#dialling--;
+      this.#dialing--;
     }
   }
 
@@ -362,7 +362,7 @@ export class Peers implements ConnectionSink {
     if (this.#closed || from.destroyed) {
       from.destroy();
       this.#names.lost(outcome.peer);
-      this.#dialler.lost(outcome.peer);
+      this.#dialer.lost(outcome.peer);
       return;
     }
     const node = internWeakly(outcome.peer);

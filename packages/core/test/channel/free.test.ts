@@ -14,13 +14,13 @@ const COUNT = 40;
 async function sockets(): Promise<[Socket, Socket]> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
-  const dialled = connect((server.address() as AddressInfo).port, "127.0.0.1");
+  const dialed = connect((server.address() as AddressInfo).port, "127.0.0.1");
   const [[accepted]] = await Promise.all([
     once(server, "connection") as Promise<[Socket]>,
-    once(dialled, "connect"),
+    once(dialed, "connect"),
   ]);
   server.close();
-  return [dialled, accepted];
+  return [dialed, accepted];
 }
 
 function start(

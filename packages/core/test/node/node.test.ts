@@ -255,7 +255,7 @@ it("an attempt that starts while a replaced connection is reported as lost gets 
   await expect.poll(() => found).toEqual(["asked", "a@127.0.0.1"]);
 });
 
-it("connects when asked to, however many nodes are dialled for signals", async () => {
+it("connects when asked to, however many nodes are dialed for signals", async () => {
   const b = await start("b@127.0.0.1");
   const find = staticResolver(Object.fromEntries(ports));
   const resolver: NodeOptions["resolver"] = (node, options) =>

@@ -117,13 +117,13 @@ function describeRemote(
 
 function describeOwn(config: BridgeConfig, id: string, cluster: OwnClusterOptions): string[] {
   const { node, listen, epmd, embeddedEpmd, tls } = cluster;
-  const dialled = dialledNodes(id, cluster.hosts ?? [], config);
+  const dialed = dialledNodes(id, cluster.hosts ?? [], config);
   const found = Array.from(
     config.strategies.get(id) ?? [],
     ([topology, strategy]) =>
       `the nodes that ${strategy} finds${topology === strategy || topology === "discovery" ? "" : ` (${topology})`}`,
   );
-  const whom = [...dialled, ...found];
+  const whom = [...dialed, ...found];
   const where = `${listen?.host ?? "all addresses"}, ${listen?.port ? `port ${listen.port}` : "any free port"}`;
   const registered =
     epmd === false || epmd === undefined

@@ -1,7 +1,7 @@
 import type { Section } from "./case.ts";
 import { ATOM_CACHE } from "./cases/atom-cache.ts";
 import { CONTROL } from "./cases/control.ts";
-import { DIALLING, SIMULTANEOUS } from "./cases/dialling.ts";
+import { DIALING, SIMULTANEOUS } from "./cases/dialing.ts";
 import { DISCONNECTS, TICKS } from "./cases/ends.ts";
 import { FRAGMENTS } from "./cases/fragments.ts";
 import { HANDSHAKE } from "./cases/handshake.ts";
@@ -21,7 +21,7 @@ export const SECTIONS: readonly Section[] = [
   INVALID,
   TICKS,
   DISCONNECTS,
-  DIALLING,
+  DIALING,
   SIMULTANEOUS,
 ];
 

@@ -35,7 +35,7 @@ export class Transcript {
      * The side that opened the connection. The tag "N" means a name message from this side, but a challenge from the
      * other side.
      */
-    let dialler: Line["from"] | undefined;
+    let dialer: Line["from"] | undefined;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
     return (from, bytes, isHandshake) => {
       let hex = bytes.toString("hex", 0, SHOWN_BYTES);
@@ -49,8 +49,8 @@ export class Transcript {
         // harmless.
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
-        dialler ??= from;
-        meaning = handshakeMeaning(tag, message, from === dialler);
+        dialer ??= from;
+        meaning = handshakeMeaning(tag, message, from === dialer);
       } else {
         decoders[from] ??= new SignalDecoder(flags);
         meaning = frameMeaning(decoders[from], bytes.subarray(4));
@@ -61,11 +61,11 @@ export class Transcript {
   }
 }
 
-function handshakeMeaning(tag: string, message: Buffer, isDialler: boolean): string {
+function handshakeMeaning(tag: string, message: Buffer, isDialer: boolean): string {
   if (tag === "s") return `status ${message.toString("latin1", 1, 80).replace(/^(named):.*/s, "$1")}`;
   if (tag === "N" && message.length >= 9) {
     const flags = message.readBigUInt64BE(1);
-    return `${isDialler ? "name" : "challenge"}, ${flagNames(flags).length} flags: 0x${flags.toString(16)}`;
+    return `${isDialer ? "name" : "challenge"}, ${flagNames(flags).length} flags: 0x${flags.toString(16)}`;
   }
   return { n: "old name", c: "complement", r: "reply", a: "acknowledgement" }[tag] ?? "not valid";
 }

@@ -224,7 +224,7 @@ export class Trial {
    * to the name `inbox` on our node.
    * @returns a function that waits for the next incoming connection. No handshake has run on that connection yet
    */
-  async dialled(local: Local): Promise<() => Promise<Wire>> {
+  async dialed(local: Local): Promise<() => Promise<Wire>> {
     const { home, epmdPort, tls, timeoutMs } = this.subject;
     const [process, asker] = [this.process, await this.connect()];
     if (tls !== undefined && tls.cert === undefined)

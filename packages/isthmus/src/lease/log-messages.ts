@@ -8,7 +8,8 @@ export const LEASE_LOG = {
   "lease lost": {
     meaning:
       "This bridge could not renew the lease in time, or another process has taken the lease. This bridge has closed all connections and is a standby again.",
-    cure: "Check the lease service and the network connection to that service. If short outages are normal, raise `ttl_seconds`.",
+    advice:
+      "Check the lease service and the network connection to that service. If short outages are normal, raise `ttl_seconds`.",
   },
   "lease regained": {
     meaning: "The connection to the lease service is back. The bridge stayed active during the outage.",
@@ -16,17 +17,17 @@ export const LEASE_LOG = {
   "lease release failed": {
     meaning:
       "The lease service did not confirm the release, so the next bridge waits until the lease expires.",
-    cure: "Check the lease service.",
+    advice: "Check the lease service.",
   },
   "lease renewal failed": {
     meaning:
       "The lease service did not answer. The bridge keeps trying, and stays active for two thirds of `ttl_seconds` after its last renewal.",
-    cure: "If the message `lease lost` follows, check the lease service.",
+    advice: "If the message `lease lost` follows, check the lease service.",
   },
   "lease request failed": {
     meaning:
       "The lease service refused this standby or did not answer. The standby cannot take over and is not ready.",
-    cure: "Check the address, the credentials and the permissions. `reason` contains the service's answer.",
+    advice: "Check the address, the credentials and the permissions. `reason` contains the service's answer.",
   },
   "releasing lease": {
     meaning: "This bridge has stopped and hands the lease to a standby.",

@@ -15,9 +15,9 @@ const WIDTH = 100;
 /** The explanations of error codes, log messages, metrics and exit reasons, keyed by lower-case name. */
 function namedTopics(): ReadonlyMap<string, string> {
   const topics = new Map<string, string>();
-  const add = (name: string, facts: Iterable<{ meaning: string; cure?: string }>): void => {
-    const paragraphs = Array.from(facts, ({ meaning, cure }) =>
-      cure === undefined ? [meaning] : [meaning, `What to do: ${cure}`],
+  const add = (name: string, facts: Iterable<{ meaning: string; advice?: string }>): void => {
+    const paragraphs = Array.from(facts, ({ meaning, advice }) =>
+      advice === undefined ? [meaning] : [meaning, `What to do: ${advice}`],
     );
     const key = name.toLowerCase();
     topics.set(key, [topics.get(key) ?? name, ...paragraphs.flat().map((one) => fold(one))].join("\n\n"));

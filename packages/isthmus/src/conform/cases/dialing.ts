@@ -23,7 +23,7 @@ interface Attempt {
 }
 
 async function attempt(trial: Trial, local = beside(trial, "greater")): Promise<Attempt> {
-  const wire = await (await trial.dialled(local))();
+  const wire = await (await trial.dialed(local))();
   return { wire, local, node: await readName(wire) };
 }
 
@@ -38,7 +38,7 @@ async function accepted(one: Attempt, status: string, challenge?: number): Promi
   await delivers(one);
 }
 
-export const DIALLING: Section = {
+export const DIALING: Section = {
   name: "dialling",
   title: "connections that the node opens",
   cases: [
@@ -67,7 +67,7 @@ export const DIALLING: Section = {
       'Answers the status "alive" with "true" if it has no other connection to us. Up to three attempts are allowed.',
       async (trial) => {
         const local = beside(trial, "greater");
-        const accept = await trial.dialled(local);
+        const accept = await trial.dialed(local);
         // A node may first answer "false", and then connect under another name to find out whether its own name is
         // already in use.
         for (let n = 0; n < 3; n++) {

@@ -5,10 +5,10 @@ import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.t
 import type { DynamicName } from "./options.ts";
 
 /**
- * Our node's name, and the callbacks that {@link Dialler} uses to receive a dynamic name and to detect another node
+ * Our node's name, and the callbacks that {@link Dialer} uses to receive a dynamic name and to detect another node
  * with our name.
  */
-export interface DiallerOptions extends DialOptions {
+export interface DialerOptions extends DialOptions {
   /** Our current name. */
   readonly name: string;
   /** Set if other nodes assign our name. */
@@ -31,8 +31,8 @@ export interface DiallerOptions extends DialOptions {
 const WARNING_MS = 600_000;
 
 /** Connects to other nodes, without taking over the connection of another node that has our name. */
-export class Dialler {
-  readonly #options: () => DiallerOptions;
+export class Dialer {
+  readonly #options: () => DialerOptions;
   readonly #local: () => LocalSide;
   /** The node that assigned our name. After we disconnect from that node, it may give our name to another node. */
   #namer: string | undefined;
@@ -40,7 +40,7 @@ export class Dialler {
   /** When we last warned another node that uses our name. */
   #warnedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: () => DiallerOptions, local: () => LocalSide) {
+  constructor(options: () => DialerOptions, local: () => LocalSide) {
     this.#options = options;
     this.#local = local;
   }
@@ -76,10 +76,10 @@ export class Dialler {
   ): Promise<Dialled> {
     const local = this.#local();
     const nameless = { ...local, name: host, creation: 0, flags: local.flags | FLAG.NAME_ME };
-    const dialled = await dialNode(peer, nameless, this.#options(), attempt);
+    const dialed = await dialNode(peer, nameless, this.#options(), attempt);
     this.#namer = peer;
-    this.#options().onNamed(dialled.outcome.localName, dialled.outcome.localCreation);
-    return dialled;
+    this.#options().onNamed(dialed.outcome.localName, dialed.outcome.localCreation);
+    return dialed;
   }
 
   /**

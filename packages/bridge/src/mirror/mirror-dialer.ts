@@ -14,7 +14,7 @@ const RETRY = { firstMs: 500, maxMs: 30_000 };
 const PING_MS = 3000;
 
 /** The mirror to keep connected, and the cluster that it is in. */
-export interface MirrorDiallerContext {
+export interface MirrorDialerContext {
   /** The cluster that the mirror is in. */
   readonly from: Router;
   /** The mirror. */
@@ -32,13 +32,13 @@ export interface MirrorDiallerContext {
  * name as the mirrored node. Other nodes cannot dial such a mirror, because the host in the name leads to the real
  * node.
  */
-export class MirrorDialler {
-  readonly #context: MirrorDiallerContext;
+export class MirrorDialer {
+  readonly #context: MirrorDialerContext;
   readonly #retries = new Map<Atom, Timer>();
   readonly #unsubscribes: readonly (() => void)[];
   #closed = false;
 
-  constructor(context: MirrorDiallerContext) {
+  constructor(context: MirrorDialerContext) {
     this.#context = context;
     const { from, node } = context;
     this.#unsubscribes = [
