@@ -214,7 +214,7 @@ defmodule Isthmus.Worker.Program do
     if Node.alive?() do
       {:ok, open(%{options: options, name: Enum.join(options[:command], " "), pause_ms: 250})}
     else
-      Logger.warning("#{hd(options[:command])} was not started, because this VM has no node name. Start it with --name.")
+      Logger.warning("The worker command `#{hd(options[:command])}` was not started, because this VM has no node name. Start it with --name.")
       :ignore
     end
   end

@@ -111,7 +111,8 @@ ${named(left)}.
 
 async function metrics(): Promise<string> {
   const sample = new Metrics();
-  const bridge = { ...RUNNING.bridge, tracing: { exported: 1, lost: { refused: 1 } } };
+  const groups = RUNNING.bridge!.groups.map((one) => ({ ...one, broadcasts: { filtered: 1, dropped: 1 } }));
+  const bridge = { ...RUNNING.bridge, groups, tracing: { exported: 1, lost: { refused: 1 } } };
   const text = await sample.collect({ ...RUNNING, bridge } as never, { ready: true } as never);
   sample.close();
   // types and labels are read from this text, so a metric that the sample lacks would be missing on the page

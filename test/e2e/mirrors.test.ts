@@ -327,6 +327,8 @@ describe("mirrors", () => {
       expect(
         await clusters.b.eval("[is_process_alive(K) || {made, K} <- gen_server:call(orders, infos)]"),
       ).toBe("[true,true]");
+      await until(() => clusters.bridge.status().relations === 2, "only the running functions count");
+      await clusters.b.eval("[exit(K, kill) || {made, K} <- gen_server:call(orders, infos)]");
       await until(() => clusters.bridge.status().relations === 0, "no relation is left");
       for (const { connected } of clusters.bridge.status().clusters) expect(connected).toHaveLength(1);
     },

@@ -58,8 +58,9 @@ export function epmdResolver(options: EpmdResolverOptions = {}): NodeResolver {
     const info = await lookupPort(node.name, request);
     if (info === undefined) {
       const known = await listNames(request).catch(() => undefined);
-      const names = known?.nodes.map(({ name }) => name).slice(0, SHOWN) ?? [];
-      const others = names.length > 0 ? ` It has: ${names.join(", ")}.` : "";
+      const names = known?.nodes.map(({ name }) => name) ?? [];
+      const more = names.length > SHOWN ? ` and ${names.length - SHOWN} more` : "";
+      const others = names.length > 0 ? ` It has: ${names.slice(0, SHOWN).join(", ")}${more}.` : "";
       throw epmdError(
         "NODE_NOT_REGISTERED",
         `${epmdAt(host, port)} has no node ${JSON.stringify(node.name)}.${others} Start the node with this name (\`--name\` or \`--sname\`), or check its spelling.`,

@@ -7,6 +7,7 @@ import {
   isRemote,
   type RouteOptions,
 } from "../plan/options.ts";
+import { pattern } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Warn } from "../plan/problems.ts";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
@@ -124,7 +125,8 @@ function checkNodes(
   if (isRemote(cluster)) return;
   const { hosts = [], discovery = {} } = cluster;
   nodes.forEach((node, at) => {
-    if (node.includes("*") || hostsOf.get(to)!.has(node)) return;
+    if (hostsOf.get(to)!.has(node)) return;
+    if (node.includes("*") && hosts.some((host) => pattern(node).matches(host))) return;
     if (hostsOf.get(from)!.has(node))
       warn(
         [...path, "nodes", at],

@@ -1,5 +1,5 @@
 import type { BridgeStatus, PoolStatus, RouteNameStatus } from "@isthmus/bridge";
-import { writtenName } from "@isthmus/wire";
+import { registeredName, writtenName } from "@isthmus/wire";
 import { counted, routeNodes } from "../../console/rates.js";
 import type { DaemonStatus } from "./status.ts";
 
@@ -18,10 +18,14 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
   const { bridge, configuration, certificates, lostLogLines } = status;
   const nowhere = (bridge?.names ?? []).filter(({ nowhereMs = 0 }) => nowhereMs >= NOWHERE_MS);
   const hasStarted = bridge !== undefined && status.uptimeSeconds * 1000 >= NOWHERE_MS;
-  const unreachable = [...nowhere.map(missing), ...(hasStarted ? functionsWithoutNode(bridge) : [])];
+  const unreachable = [
+    ...nowhere.map((one) => missing(one, bridge!)),
+    ...(hasStarted ? functionsWithoutNode(bridge) : []),
+  ];
   const problems = unreachable.slice(0, MAX_NAMES);
   if (unreachable.length > MAX_NAMES)
     problems.push(`${counted(unreachable.length - MAX_NAMES, "more name")} cannot be reached.`);
+  if (bridge !== undefined) problems.push(...failingNodes(bridge).slice(0, MAX_NAMES));
   for (const { id, connected } of bridge?.clusters ?? []) {
     const silent = connected.filter((one) => one.silent).map(({ node }) => node);
     if (silent.length > 0)
@@ -67,8 +71,27 @@ function poolProblems({ clusters, leftOut = [] }: PoolStatus): string[] {
   return problems;
 }
 
-function missing({ from, to, name }: RouteNameStatus): string {
-  return `${from} cannot reach ${writtenName(name)} of ${to}: this name is not registered on any of the route's connected nodes.`;
+const NO_NODE = "none of the nodes listed under 'nodes' is connected";
+
+function missing({ from, to, name }: RouteNameStatus, { targets }: BridgeStatus): string {
+  const own = targets.filter(
+    (one) => one.from === from && one.to === to && registeredName(one.name) === name,
+  );
+  const hasNoNode =
+    own.length > 0 && own.every(({ nodes }) => nodes.every(({ state }) => state === "disconnected"));
+  const why = hasNoNode ? NO_NODE : "this name is not registered on any of the route's connected nodes";
+  return `${from} cannot reach ${writtenName(name)} of ${to}: ${why}.`;
+}
+
+function failingNodes({ targets }: BridgeStatus): string[] {
+  return targets.flatMap(({ from, name, nodes }) =>
+    nodes
+      .filter(({ failing }) => failing)
+      .map(
+        ({ node, ejected }) =>
+          `Calls from ${from} to ${name} fail on ${node}${ejected ? ", which is ejected" : ""}.`,
+      ),
+  );
 }
 
 function functionsWithoutNode({ targets }: BridgeStatus): string[] {
@@ -80,7 +103,7 @@ function functionsWithoutNode({ targets }: BridgeStatus): string[] {
       ? "the process that the route names under 'ready' is not running on any node"
       : states.includes("missing")
         ? "the other site cannot run this function"
-        : "none of the nodes listed under 'nodes' is connected";
+        : NO_NODE;
     return [`${from} cannot call ${name} in ${to}: ${why}.`];
   });
 }

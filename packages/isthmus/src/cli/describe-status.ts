@@ -130,7 +130,7 @@ function describeTargetNode(one: TargetStatus["nodes"][number]): string {
   const { node, state, failing, ejected, failures, answered } = one;
   const notes = [
     ...(state === "up" ? [] : [state]),
-    ...(failing ? [`FAILING, ${failures} of ${failures + answered} calls failed`] : []),
+    ...(failing ? [`FAILING, ${failures} of ${failures + answered} calls failed since the start`] : []),
     ...(ejected ? ["ejected"] : []),
   ];
   return notes.length === 0 ? node : `${node} (${notes.join(", ")})`;

@@ -8,6 +8,10 @@ it("names what cannot be reached, and what will fail", () => {
   const stateProblem = "The state file /s cannot be written: ENOSPC.";
   expect(problemsOf({ ...RUNNING, bridge: { ...bridge!, stateProblem } }, now)).toEqual([
     "shop cannot reach stock of billing: this name is not registered on any of the route's connected nodes.",
+    "Calls from shop to orders fail on billing1@h.",
+    expect.stringMatching(/^billing9@host of billing gets no broadcasts from shop/),
+    "The pool has lost bridge@10.0.0.7 in shop.",
+    expect.stringMatching(/^Callers in shop avoid this bridge for 1 route/),
     expect.stringMatching(/^At 2026-01-02T03:04:05.678Z a reload of .* was refused.*It has one problem/s),
     "The certificate clusters.shop.tls.certificate expires soon (2026-02-03T04:05:06.000Z).",
     stateProblem,
@@ -21,10 +25,18 @@ it("reports nothing for a healthy bridge", () => {
   const status = {
     ...RUNNING,
     lostLogLines: 0,
-    bridge: { ...bridge!, names },
+    bridge: { ...bridge!, names, targets: bridge!.targets.slice(2), pool: undefined },
     configuration: { ...configuration, refused: undefined },
   };
   expect(problemsOf(status, 0)).toEqual([]);
+});
+
+it("tells a route without a connected node from a name that is not registered", () => {
+  const bridge = RUNNING.bridge!;
+  const targets = [{ ...bridge.targets[1]!, nodes: [] }];
+  expect(problemsOf({ ...RUNNING, bridge: { ...bridge, targets } }, 0)[0]).toBe(
+    "shop cannot reach stock of billing: none of the nodes listed under 'nodes' is connected.",
+  );
 });
 
 it("reports silent nodes, and functions that no node can run", () => {

@@ -220,7 +220,7 @@ pool default, 2 bridges
   shop        other bridges: bridge@10.0.0.6; listed on 1 node, 2 seats
 between clusters
   DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, bypassing the bridge
-  route       shop -> billing orders: billing1@h (FAILING, 7 of 12 calls failed)
+  route       shop -> billing orders: billing1@h (FAILING, 7 of 12 calls failed since the start)
   route       shop -> billing stock: on no connected node
   route       shop -> billing Billing.Api.* (weight 9): billing1@h, billing2@h (starting)
   open        12 (links, monitors and requests)

@@ -67,7 +67,7 @@ export const RUN = `clusters:
   ledger: { site: south, joins: shop, as: books }
 routes:
   - { from: shop, to: billing, name: orders, as: billing_orders, node: billing1@10.1.0.11 }
-  - { from: shop, to: billing, name: "ledger_*", nodes: [billing1@10.1.0.11], balance: round_robin }
+  - { from: shop, to: billing, name: "ledger_*", nodes: [billing1@10.1.0.11], balance: round_robin, eject_failing: true }
   - { from: shop, to: ledger, name: books }
   - { from: shop, to: billing, function: "invoices:create/2", node: billing1@10.1.0.11, ready: endpoint, priority: 1, weight: 9 }
 mirrors:
@@ -136,7 +136,7 @@ export const LEASES = [
 export const POOL = `clusters:
   shop: { node: to_billing@10.0.0.5, cookie: a-long-cookie-of-20 }
   billing: { node: to_shop@10.0.0.5, cookie: another-cookie-of-20 }
-pool: { name: edge }
+pool: { name: edge, rollout_check: false }
 `;
 
 export const FORM = `node:
