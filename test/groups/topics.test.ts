@@ -16,6 +16,10 @@ const WORKER = "'Elixir.Shop.PubSub.Adapter'";
 const PUBSUB = "'Elixir.Phoenix.PubSub'";
 const TOPICS = ["orders:1", "orders:draft:1", "users_sessions:1", "news"];
 const ORDERS = { topics: ["orders:*"], exceptTopics: ["orders:draft:*"] };
+const MIRROR = {
+  mirrors: [{ from: "shop", to: "partner", as: "mirror@127.0.0.1", max: 1 }],
+  policy: [{ action: "allow", from: ["shop"], to: ["partner"], names: ["Elixir.Shop.PubSub.Adapter"] }],
+} as const;
 
 let elixir: string;
 let clusters: Clusters;
@@ -108,7 +112,7 @@ describe("the workers of a PubSub", () => {
       await shop.eval("pg:start(pg)");
       await clusters.bridge(["shop", "partner"], {
         groups: [entry({ mode }), { from: "shop", to: "partner", groups: ["other"], mode: "fan_out" }],
-        mirrors: [{ from: "shop", to: "partner", as: "mirror@127.0.0.1", max: 1 }],
+        ...MIRROR,
       });
       await sees(shop, 1);
       const isSetUp = "{length(pg:get_members(other)), net_kernel:connect_node('mirror@127.0.0.1')}";
@@ -125,7 +129,7 @@ describe("the workers of a PubSub", () => {
     const [shop, partner] = await Promise.all([node("shop"), node("partner")]);
     const bridge = await clusters.bridge(["shop", "partner"], {
       groups: [entry(ORDERS)],
-      mirrors: [{ from: "shop", to: "partner", as: "mirror@127.0.0.1", max: 1 }],
+      ...MIRROR,
     });
     await sees(shop, 1);
     await expect.poll(() => shop.eval("net_kernel:connect_node('mirror@127.0.0.1')"), SOON).toBe("true");

@@ -153,6 +153,9 @@ it("says how calls and functions end", async () => {
     for (const [one] of cases) await fresh(billing, `catch ${one}`);
   });
   expect(spans.map(({ name, outcome }) => `${name}: ${outcome}`)).toEqual(cases.map(([, span]) => span));
+  // The function that timed out would count as a relation for another minute.
+  const isAsleep = "process_info(Pid, current_function) =:= {current_function, {timer, sleep, 1}}";
+  await stock.beam.eval(`[exit(Pid, kill) || Pid <- processes(), ${isAsleep}], ok`);
 });
 
 it("follows the first bridge over the trunk and back", async () => {
