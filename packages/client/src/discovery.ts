@@ -90,7 +90,11 @@ export class NodeFinder {
         this.#listener = (nodes) => {
           if (nodes.length > 0) resolve(nodes);
         };
-        if (timeoutMs === Number.POSITIVE_INFINITY) return;
+        if (timeoutMs === Number.POSITIVE_INFINITY) {
+          // The strategy's own timers do not keep the program running.
+          timer = setInterval(() => undefined, 60_000);
+          return;
+        }
         timer = setTimeout(() => {
           const why = this.#error === undefined ? "" : ` ${this.#error.message}`;
           reject(

@@ -31,6 +31,7 @@ async function program(name: string): Promise<OwnedProcess> {
 it("the service answers, and tells browsers what happens, before and after Elixir restarts", async () => {
   const web = await program("web.mjs");
   const mailer = await program("mailer.mjs");
+  await expect.poll(() => mailer.output).toContain("source has no node");
   const startShop = () => nodes.node("shop@127.0.0.1", `${folder}shop.exs`, "biscuit", ["-r", pubSub]);
   let shop = await startShop();
   await expect.poll(() => web.output).toContain("listening on");
