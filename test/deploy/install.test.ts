@@ -174,8 +174,10 @@ describe("each library by itself runs the tool in its README", () => {
     async trunk(start, project) {
       const free = String(await freePort());
       writeFileSync(join(project, "stdin"), "hello\n");
+      const listener = start("listen", free);
+      await expect.poll(async () => (await fetch(`http://127.0.0.1:${free}/trunk/health`)).ok).toBe(true);
       await start("connect", `ws://127.0.0.1:${free}/trunk`);
-      await prints(start("listen", free), "hello");
+      await prints(listener, "hello");
     },
     async bridge(start) {
       const billing = await startBeam({ name: "billing1@127.0.0.1", cookie: "other", epmdPort: epmd.port });

@@ -95,7 +95,7 @@ describe.each([
         receive {'EXIT', P2, {Why2, _}} -> Why2 after 5000 -> nothing end`),
     ).toMatch(/timeout_value|function_clause|badarg/);
     await near(`P3 = spawn_link(${BRIDGE}, timer, sleep, [infinity])`);
-    await until(() => clusters.bridge.status().relations === 1, "the link is there");
+    await until(() => clusters.bridge.status().relations === 2, "the link and the function count");
     await clusters.b.kill();
     expect(await near("receive {'EXIT', P3, Why3} -> Why3 after 10000 -> nothing end")).toBe("noconnection");
     await until(() => clusters.bridge.status().relations === 0, "nothing is left");

@@ -27,7 +27,7 @@ const OTP_MODULES = wordsOf([
   "seq_trace sets shell shell_default shell_docs shell_docs_markdown slave socket socket_registry sofs",
   "standard_error string supervisor supervisor_bridge sys sys_core_alias sys_core_bsm sys_core_fold",
   "sys_core_fold_lists sys_core_inline sys_core_prepare sys_coverage sys_messages sys_pre_attributes",
-  "system_information tags timer tprof trace ttb ttb_autostart unicode unicode_util uri_string user user_drv",
+  "system_information tags timer tprof trace ttb ttb_et ttb_autostart unicode unicode_util uri_string user user_drv",
   "user_sup v3_core v3_kernel v3_kernel_pp versions win32reg wrap_log_reader yecc yeccparser yeccscan zip",
   "zlib zstd",
 ]);
