@@ -48,6 +48,8 @@ const SILENT = "the judge does not answer any more";
 const CREATION = 77;
 const FLAGS = PASS_THROUGH | 0x60_0000_0000n;
 const ATOM_CACHE = 0x2000n;
+/** With this flag and an atom cache, the bridge would take the peer for a BEAM, and wait for it to run a lookup. */
+const SPAWN = 1n << 32n;
 
 /** Sends inputs through the bridge, and learns from their judge what became of each. */
 export class Feed {
@@ -228,7 +230,7 @@ export class Feed {
     }
     // one side has an atom cache; where framing is wrong, it would only hide what is wrong
     const isCached = from === "b" && !this.rough;
-    const peer = await connected(isCached ? FLAGS | ATOM_CACHE : FLAGS);
+    const peer = await connected(isCached ? (FLAGS | ATOM_CACHE) & ~SPAWN : FLAGS);
     this.#cache = isCached ? new AtomCache() : undefined;
     void this.#receive(peer);
   }
