@@ -68,6 +68,8 @@ export class LogOutput {
    * string.
    */
   #retryLater(): void {
+    // A write can fail after `close`, when the descriptor may already belong to something else.
+    if (this.#isEnding) return;
     this.#retry ??= setTimeout(() => {
       this.#retry = undefined;
       this.#stream.write("");
