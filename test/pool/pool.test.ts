@@ -179,7 +179,9 @@ describe("a pool", () => {
     // the first bridge can no longer connect to audit
     await audit.eval("erlang:set_cookie('a@127.0.0.1', changed), erlang:disconnect_node('a@127.0.0.1')");
     await eventually(shop, `lists:sort(${HOLDERS})`, "['a@127.0.0.1','b@127.0.0.1']");
-    await expect.poll(() => first.status().pool!.clusters[0]!.unready, SOON).toMatch(/all of its clusters|the cluster audit/);
+    await expect
+      .poll(() => first.status().pool!.clusters[0]!.unready, SOON)
+      .toMatch(/all of its clusters|the cluster audit/);
     await shop.eval("[Pid ! 1 || Pid <- pg:get_members(news)]");
     for (const node of [billing, audit]) await eventually(node, "pool_load:received(1)", "[0,0]");
     await audit.stop();

@@ -9,7 +9,11 @@ clusters:
     discovery:
       # The API reports a new pod at once, while a DNS cache can keep its calls failing for half a minute.
       strategy: kubernetes
-      config: { namespace: shop, selector: kubernetes.io/service-name=shop-nodes, node_basename: shop, condition: any }
+      config:
+        namespace: shop
+        selector: kubernetes.io/service-name=shop-nodes
+        node_basename: shop
+        condition: any
   billing:
     node: "to_shop_${HOSTNAME}@isthmus.bridge.svc"
     listen: { host: 127.0.0.1 }
@@ -17,7 +21,11 @@ clusters:
     cookie: { file: billing, check_permissions: false }
     discovery:
       strategy: kubernetes
-      config: { namespace: billing, selector: kubernetes.io/service-name=billing-nodes, node_basename: billing, condition: any }
+      config:
+        namespace: billing
+        selector: kubernetes.io/service-name=billing-nodes
+        node_basename: billing
+        condition: any
 routes:
   - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
 admin:
