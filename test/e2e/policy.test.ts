@@ -362,6 +362,8 @@ describe("a policy", () => {
     expect(
       await near(`W = gen_server:call(${ORDERS}, {spawn_worker}), R = erlang:monitor(process, W), ok`),
     ).toBe("ok");
+    // This call follows the monitor, so its answer shows that the monitor has arrived.
+    await near(`gen_server:call(${ORDERS}, {add, 1, 2})`);
     // the worker exits with a fun as its reason
     await clusters.b.eval(
       "[P ! {stop, {bad, fun() -> ok end}} || P <- processes(), {current_function, {isthmus_orders, worker, 0}} <- [process_info(P, current_function)]], ok",
