@@ -105,7 +105,10 @@ export function readBadge({ id, serial, creation }: Pid): BridgeState | undefine
 export interface Grade {
   /** Lower is better, and nothing beats 0. */
   readonly cost: number;
-  /** Whether the bridge relies on nodes that it does not dial. A new bridge cannot be expected to have such nodes. */
+  /**
+   * Whether the bridge relies on nodes that connected to it by themselves. Those nodes may not connect to a new bridge,
+   * so the rollout check does not expect it to match this grade.
+   */
   readonly isGuest: boolean;
 }
 

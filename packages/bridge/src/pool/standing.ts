@@ -1,8 +1,9 @@
 // Compares this bridge's offers with those of the other bridges, as one node lists them.
 //
-// A bridge gives way only to a better bridge that the node lists, and only after the node has shown the bridge's own
-// current cost. If two bridges get worse at the same time, the one that asks last therefore sees both new costs, and
-// they never both give way. Nothing is asked about an offer that costs 0, or while no badge changes.
+// A bridge leaves a node's list only if that list has a bridge with a lower cost. Before it compares, it waits until the
+// node's answer includes its own current cost. If two bridges get worse at the same time, the one that asks last
+// therefore sees both new costs, so they never both leave.
+// Nothing is asked about an offer that costs 0, or while no badge changes.
 
 import type { Atom, Pid, Term } from "@isthmus/etf";
 import { type BridgeState, type Grade, inPool, isSilentMember, readGrade } from "./list-terms.ts";

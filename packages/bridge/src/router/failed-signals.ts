@@ -78,8 +78,8 @@ export class FailedSignals {
   }
 
   /** Logs a denied signal, and answers as if its receiver did not exist. */
-  deny(delivery: Delivery, reason?: string): void {
-    this.log(delivery, reason);
+  deny(delivery: Delivery, reason?: string, why = reason): void {
+    this.log(delivery, reason, why);
     this.answer(delivery, NOPROC);
   }
 
@@ -95,10 +95,7 @@ export class FailedSignals {
     }
     const refusal = refusalOf(error);
     if (refusal !== undefined) this.overLimit(delivery, refusal);
-    else {
-      this.log(delivery, explanationOf(error), error.code);
-      this.answer(delivery, NOPROC);
-    }
+    else this.deny(delivery, explanationOf(error), error.code);
   }
 
   /** Drops a signal because the bridge cannot connect to the receiver's node. */

@@ -269,8 +269,7 @@ export class Forwarder {
       return broadcast.crosses;
     const denial = delivery.direction.broadcasts.check(broadcast, delivery.body);
     if (denial === undefined) return broadcast.crosses === true;
-    this.#parts.failed.log(delivery, denial.reason, denial.label);
-    this.#parts.failed.answer(delivery, NOPROC);
+    this.#parts.failed.deny(delivery, denial.reason, denial.label);
     return false;
   }
 
