@@ -5,7 +5,8 @@ import { eachOtp } from "../support/peers.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const CALL = (request: string) => `gen_server:call({orders, ${BRIDGE}}, ${request}, 120000)`;
-const LARGE = "binary:copy(<<0>>, 50_000_000)";
+// Since OTP 27, repeating a single byte this often blocks the scheduler, and then the node really is silent.
+const LARGE = "binary:copy(<<0:80000>>, 5000)";
 const SERVER = `fun Loop() -> receive
   {'$gen_call', From, {run, Text}} ->
     {ok, Tokens, _} = erl_scan:string(Text ++ "."), {ok, Forms} = erl_parse:parse_exprs(Tokens),

@@ -268,7 +268,8 @@ describe.skipIf(kubernetesMissing)(
           }
           return found;
         });
-      await expect.poll(() => spans().length, patiently).toBeGreaterThan(0);
+      // In a fresh checkout, each contender first has to compile the packages.
+      await expect.poll(() => spans().length, { timeout: 180_000 }).toBeGreaterThan(0);
       for (let round = 0; round < 8; round++) {
         const at = round % running.length;
         if (round % 4 === 3) {

@@ -11,6 +11,9 @@ async function start(names: readonly string[], routes: readonly object[]): Promi
   two.orders.exit();
   for (const node of [two.billing1, two.clusters.node("billing2")])
     for (const name of names) node.serve(name, { call: () => `${name} ${node.name.split("@")[0]}` });
+  // The servers start after the bridge, which finds them on each node with a later poll.
+  if (routes.some((route) => "nodes" in route && route.nodes === BOTH))
+    await expect.poll(() => two.clusters.bridge.status().names[0].nodes).toHaveLength(2);
   return two;
 }
 
