@@ -219,6 +219,12 @@ export class Beam {
     const port = this.#host.reaches(this.name, peer) ? network.ports.get(peer.split("@")[0]) : undefined;
     const socket = connect({ port });
     connection.attempt = socket;
+    if (network.frozen.has(peer)) {
+      // The operating system accepts the connection, and nothing happens until the bridge is killed.
+      socket.destroy();
+      const wait = () => (network.frozen.has(peer) ? after(10, wait) : this.#abandon(connection, socket));
+      return void wait();
+    }
     try {
       await new Promise((resolve, reject) => socket.on("connect", resolve).on("error", reject));
       const done = await runInitiator(socket, {
@@ -238,6 +244,7 @@ export class Beam {
   async #accept(socket: Socket): Promise<void> {
     let pending: BeamConnection | undefined;
     const decide = ({ name }) => {
+      if (network.frozen.has(name)) return "nok";
       const known = this.connections.get(name);
       if (known?.socket !== undefined) return "alive";
       const decision = known === undefined ? "ok" : simultaneousDecision(this.name, name);

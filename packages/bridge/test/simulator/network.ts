@@ -17,6 +17,8 @@ export const network = {
   wires: new Set<Wire>(),
   /** What accepts the trunk on each port. */
   acceptors: new Map(),
+  /** The names of the nodes of frozen bridges. They neither dial nor answer a handshake. */
+  frozen: new Set<string>(),
   lastPort: 0,
   /** How often a delivery is held up for tens of milliseconds. */
   jitter: 0,
@@ -25,6 +27,7 @@ export const network = {
 export function resetNetwork(jitter: number): void {
   for (const all of [network.servers, network.ports, network.sockets, network.wires, network.acceptors])
     all.clear();
+  network.frozen.clear();
   Object.assign(network, { lastPort: 20_000, jitter });
 }
 

@@ -41,12 +41,18 @@ export class Replica {
   /** Stops the bridge without a word to anyone. Its connections are gone first, so that closing it sends nothing. */
   crash(): Promise<void> {
     for (const end of this.#ends()) end.cut();
+    for (const name of this.#names) network.frozen.delete(name);
     return this.bridge.close();
   }
 
   /** Lets nothing pass on the bridge's connections until it stops, as if it had frozen. */
   freeze(): void {
+    for (const name of this.#names) network.frozen.add(name);
     for (const end of this.#ends()) end.stalledUntil = end.other.stalledUntil = Number.POSITIVE_INFINITY;
+  }
+
+  get #names(): string[] {
+    return this.clusters.map((cluster) => bridgeName(cluster, this.index));
   }
 
   get #options(): object {
