@@ -21,6 +21,7 @@ export interface RawSignal {
 const PASS_THROUGH = Buffer.from([112]);
 const MONITOR_P = 19;
 const DEMONITOR_P = 20;
+const SPAWN_REQUEST = 29;
 
 /**
  * A test peer that can send arbitrary bytes and records the signals it receives. Create it with `TestClusters.raw`. The
@@ -35,6 +36,7 @@ export class RawPeer {
   #stream: Duplex | undefined;
   #input = Buffer.alloc(0);
   #open = false;
+  #bridgeCreation = 0;
   #wake: () => void = () => undefined;
 
   /** Use `TestClusters.raw`. */
@@ -99,7 +101,8 @@ export class RawPeer {
   }
 
   /** Takes over a stream whose handshake has finished. */
-  adopt({ stream, rest }: Dialled): void {
+  adopt({ stream, outcome, rest }: Dialled): void {
+    this.#bridgeCreation = outcome.peerCreation;
     this.#stream = stream;
     this.#open = true;
     stream.on("data", (bytes: Buffer) => this.#receive(bytes));
@@ -126,14 +129,16 @@ export class RawPeer {
       if (frame.length === 0) continue;
       const { term: control, used } = decodePrefix(frame.subarray(1));
       const body = used + 1 < frame.length ? decodePrefix(frame.subarray(1 + used)).term : undefined;
-      if (!isBridgeMonitor(control as Tuple)) this.received.push({ control: control as Tuple, body });
+      if (!isBridgeQuestion(control as Tuple, this.#bridgeCreation))
+        this.received.push({ control: control as Tuple, body });
     }
     this.#wake();
   }
 }
 
-/** Whether a signal is a monitor that the bridge itself has sent to find out where a name is registered. */
-function isBridgeMonitor({ elements: [operation, from] }: Tuple): boolean {
+/** Whether the bridge itself has sent a signal, to watch the node or to find out where a name is registered. */
+function isBridgeQuestion({ elements: [operation, from, caller] }: Tuple, creation: number): boolean {
+  if (operation === SPAWN_REQUEST) return caller instanceof Pid && caller.creation === creation;
   const isMonitor = operation === MONITOR_P || operation === DEMONITOR_P;
   return isMonitor && from instanceof Pid && from.id === 0 && from.serial === 0;
 }
