@@ -63,9 +63,12 @@ function keyOf(to: Atom | Pid): Atom | number {
 }
 
 /**
- * Hashes a pid to a small integer, which needs no allocation. The creation is mixed in because different nodes use the
- * same ids.
+ * Hashes a pid to a small integer, which needs no allocation. Different nodes use the same ids, and nodes that started in
+ * the same second often have the same creation too, so the node's name is mixed in.
  */
-function numberOf({ id, serial, creation }: Pid): number {
-  return (id ^ (serial << 15) ^ Math.imul(creation, 0x9e3779b1)) & 0x3fffffff;
+function numberOf({ node: { text }, id, serial, creation }: Pid): number {
+  let hash = creation;
+  for (let i = 0; i < text.length; i++)
+    hash = Math.imul(hash ^ (hash >>> 15) ^ text.charCodeAt(i), 0x9e3779b1);
+  return (id ^ (serial << 15) ^ hash) & 0x3fffffff;
 }
