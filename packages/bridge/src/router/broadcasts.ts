@@ -19,7 +19,7 @@ import type { CopiedTerm } from "./copied-term.ts";
 import { TASK_BYTES } from "./flow/signal-queue.ts";
 import { THRESHOLDS } from "./flow/thresholds.ts";
 import type { Refusal } from "./limits/limit.ts";
-import { readTuple } from "./relations/caller-monitor.ts";
+import { readTuple } from "./read-tuple.ts";
 
 const FORWARD = atom("forward_to_local");
 /** A longer topic is not compared with any pattern. The copy of a message may keep a longer binary elsewhere. */

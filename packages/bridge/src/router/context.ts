@@ -14,17 +14,15 @@ import type { ClusterMonitor } from "./relations/relation.ts";
 import { stateOf } from "./state-of.ts";
 import type { Rounds } from "./targets/rounds.ts";
 
-/** The interface through which routers report calls to tracing. */
+/** The interface through which routers report messages and calls to metrics, taps and tracing. */
 export interface CallObserver {
-  /** Returns the `seq_trace` token to attach to a message or spawn request that is about to be forwarded. */
-  token(delivery: Delivery, target: Connection): TokenSource;
   /**
-   * Called when a signal is not forwarded.
-   * @param mfa the called function, if `delivery` does not record it
+   * Called just before a message or spawn request is forwarded. If it starts a call, this sets `delivery.call`.
+   * @returns the `seq_trace` token to attach
    */
-  failed(delivery: Delivery, outcome: Outcome, mfa?: string): void;
-  /** Called when a monitor or spawn request ends without any signal from the target process. */
-  ended(relation: Pick<ClusterMonitor, "direction" | "ref">, outcome: Outcome): void;
+  sending(delivery: Delivery, target: Connection): TokenSource;
+  /** Called when a signal is not forwarded. */
+  failed(delivery: Delivery, outcome: Outcome): void;
   /**
    * Called when a monitored process exits, which is how `erpc` returns its result.
    * @param isMissing whether the process did not exist

@@ -1,6 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, type SignalKind, signalName } from "@isthmus/core/channel";
 import { Atom, type Pid, type Reference } from "@isthmus/etf";
+import type { FunctionCall } from "../policy/classify.ts";
 import type { Decision } from "../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
@@ -8,7 +9,9 @@ import type { Traffic } from "../traffic/traffic.ts";
 import type { BroadcastState } from "./broadcasts.ts";
 import type { BridgedCluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
+import { type Envelope, readEnvelope } from "./envelope.ts";
 import type { Confirmation, SignalQueue } from "./flow/signal-queue.ts";
+import type { Call } from "./relations/call.ts";
 import { Relation } from "./relations/relation.ts";
 import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
@@ -25,6 +28,8 @@ export class Delivery {
   signal!: Signal;
   /** Set if the signal was sent to a mirror. */
   mirrored: MirroredNode | undefined;
+  /** See {@link Delivery.envelope}. */
+  knownEnvelope: Envelope | undefined;
 
   // Fields set by the resolve step:
   /** See {@link Delivery.direction}. */
@@ -42,6 +47,8 @@ export class Delivery {
   decided: Map<Decision, boolean> | undefined;
   /** Whether the signal is a request to run a function (see `targets/forwarded-rpc.ts`). */
   isRpc = false;
+  /** The function that such a request asks for. The authorize step replaces it with the one in the copy. */
+  called: FunctionCall | undefined;
   /** Set for a message to the workers of a Phoenix.PubSub. */
   broadcast: BroadcastState | undefined;
 
@@ -60,13 +67,13 @@ export class Delivery {
   // Fields set by the authorize step:
   /** One of `OPERATION`. */
   operation = -1;
-  /** `module:function/arity` of a request to run a function. */
-  mfa: string | undefined;
   /** If the signal goes to the pid of one of OTP's own processes, that process's registered name. */
   systemName: Atom | undefined;
   /** Whether the trace token is forwarded. */
   trace = false;
 
+  /** Set by the forward step for a call's request. */
+  call: Call | undefined;
   /** Whether delivery has failed because of an error or a missing connection. */
   hasFailed = false;
 
@@ -97,7 +104,9 @@ export class Delivery {
     this.partial = undefined;
     this.hasFailed = false;
     this.operation = -1;
-    this.mfa = undefined;
+    this.called = undefined;
+    this.call = undefined;
+    this.knownEnvelope = undefined;
     this.systemName = undefined;
     this.trace = false;
     return this;
@@ -115,6 +124,12 @@ export class Delivery {
     const { direction, source, signal } = this;
     const near = { direction, source, watcher: signal.from as Pid, address: signal.to as Pid | Atom, ref };
     return new Relation(ref === undefined ? "one-way link" : "monitor", near);
+  }
+
+  /** What the signal says about the call that it belongs to. It is read when it is first needed. */
+  get envelope(): Envelope {
+    this.knownEnvelope ??= readEnvelope(this.signal);
+    return this.knownEnvelope;
   }
 
   /** The direction from the sender's cluster to the receiver's cluster. */
@@ -154,7 +169,7 @@ export class Delivery {
 
   /** The fields for the audit log. */
   describe(): AuditRecord {
-    const { cluster, source, signal, to, operation, node, mfa, systemName } = this;
+    const { cluster, source, signal, to, operation, node, called, systemName } = this;
     const process = systemName === undefined ? "a process" : `OTP's process ${systemName.text}`;
     return {
       cluster: cluster.id,
@@ -162,7 +177,7 @@ export class Delivery {
       node: source.peer.text,
       ...(source.localName === cluster.self.text ? {} : { mirror: source.localName }),
       operation: OPERATIONS[operation] ?? signalName(signal.kind),
-      target: mfa ?? (to instanceof Atom ? to.text : `${process} of ${(node ?? cluster.self).text}`),
+      target: called?.mfa ?? (to instanceof Atom ? to.text : `${process} of ${(node ?? cluster.self).text}`),
     };
   }
 }

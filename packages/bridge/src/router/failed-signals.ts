@@ -12,7 +12,6 @@ import { markForAllMirrors } from "./flow/egress.ts";
 import { notify } from "./flow/notices.ts";
 import { explanationOf, type Refusal, refusalOf } from "./limits/limit.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
-import { callerMonitor } from "./relations/caller-monitor.ts";
 import { breakRelation } from "./relations/endings.ts";
 import { reportGap } from "./relations/gaps.ts";
 import type { ClusterMonitors } from "./relations/monitors.ts";
@@ -46,10 +45,7 @@ export class FailedSignals {
     outcome: Outcome = reason === NOPROC ? "denied" : reason.outcome,
   ): void {
     const { source, signal, operation, to, isGroupMessage, isRpc } = delivery;
-    if (reason === NOCONNECTION) {
-      this.#cluster.counters.undeliverable++;
-      this.#context.traffic.unreachable(delivery);
-    }
+    if (reason === NOCONNECTION) this.#cluster.counters.undeliverable++;
     if (isGroupMessage) return;
     this.#context.calls.failed(delivery, outcome);
     if (signal.kind !== SIGNAL.SEND) {
@@ -59,10 +55,10 @@ export class FailedSignals {
     // If a reply was not delivered, the waiting caller is the message's receiver rather than its sender. The operation
     // is unknown (negative) if the body was never copied, so such a message may be a reply too.
     const mayBeReply = !isRpc && (operation < 0 || operation === OPERATION.REPLY || to instanceof Reference);
-    const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
-    const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
-    if (answered) this.#monitors.failAnswered(source, answered, reason === NOPROC ? REFUSED : reason);
-    else if (ref !== undefined) this.failCall(delivery, ref, reason);
+    const { answer, request } = delivery.envelope;
+    if (mayBeReply && answer !== undefined)
+      this.#monitors.failAnswered(source, answer, reason === NOPROC ? REFUSED : reason);
+    else if (request !== undefined) this.failCall(delivery, request, reason);
   }
 
   /**

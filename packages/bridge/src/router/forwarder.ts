@@ -1,22 +1,19 @@
-// Steps 2 to 4 of routing a signal: copy, authorize and forward. See `router.ts` for an overview of all four steps.
+// Takes a signal through steps 2 to 4 of routing: copy, authorize and forward. `router.ts` gives an overview of all four.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { SIGNAL } from "@isthmus/core/channel";
 import { Atom, Pid, Reference } from "@isthmus/etf";
-import { FOUND } from "@isthmus/etf/raw";
-import { classify, replyAddress } from "../policy/classify.ts";
-import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
-import type { BroadcastState, Broadcasts } from "./broadcasts.ts";
+import { Authorizer } from "./authorizer.ts";
+import type { Broadcasts } from "./broadcasts.ts";
 import type { RouterContext } from "./context.ts";
-import { belongsTo, type Delivery, OPERATIONS_OF } from "./delivery.ts";
+import { belongsTo, type Delivery } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
 import { copyBody } from "./flow/copy-body.ts";
-import { confirmEarlier, egressOf, type Hop, markWritten, waitForAnswer } from "./flow/egress.ts";
+import { confirmEarlier, egressOf, type Hop, markWritten } from "./flow/egress.ts";
 import { waitForBacklog } from "./flow/notices.ts";
 import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
-import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
-import { callerMonitor } from "./relations/caller-monitor.ts";
+import { NOCONNECTION, NOPROC } from "./reasons.ts";
 import { trustedToken } from "./relations/exit-reason.ts";
 import type { ClusterLinks } from "./relations/links.ts";
 import { type ClusterMonitors, earlierDowns } from "./relations/monitors.ts";
@@ -37,6 +34,7 @@ export interface ForwarderParts {
 export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly #context: RouterContext;
+  readonly #authorizer: Authorizer;
   /**
    * Records the last failed dial for each queue and egress node. The value is the newest {@link Delivery.queued} number
    * at the time of the failure, so signals up to that number were waiting for the dial.
@@ -47,6 +45,7 @@ export class Forwarder {
   constructor(parts: ForwarderParts) {
     this.#parts = parts;
     this.#context = parts.context;
+    this.#authorizer = new Authorizer(parts.context, parts.failed, parts.rpc);
   }
 
   /** Forwards a signal that has just arrived. The caller may reuse `delivery` as soon as this returns. */
@@ -58,8 +57,7 @@ export class Forwarder {
       if (broadcast !== undefined && direction.broadcasts.staysHome(broadcast, signal)) return;
       delivery.broadcast = broadcast;
     }
-    if (direction.to.firingNames > 0 && signal.kind === SIGNAL.SEND)
-      delivery.downs = earlierDowns(source, signal);
+    if (direction.to.firingNames > 0 && signal.kind === SIGNAL.SEND) delivery.downs = earlierDowns(delivery);
     const progress = queue?.delays(source, signal.from) === true ? false : this.advance(delivery);
     if (progress !== true && !this.dropIfFull(delivery, progress)) this.#enqueue(delivery.keep(), progress);
   }
@@ -107,11 +105,12 @@ export class Forwarder {
       if (progress !== true || target === undefined) return progress;
       if (isBroadcastToSite(delivery) && target.blocked)
         return waitForBacklog(this.#context, stateOf(target).flowControl.isDraining);
-      const known = this.#learnSystem(delivery, target);
+      const known = this.#authorizer.prepare(delivery, target);
       if (known !== true) return known;
       const copied = copyBody(this.#context, delivery, target);
       if (copied !== true) return copied;
-      if (this.#authorize(delivery, target) && !this.#isAbandoned(delivery)) this.#forward(delivery, target);
+      if (this.#authorizer.authorize(delivery, target) && !this.#isAbandoned(delivery))
+        this.#forward(delivery, target);
     } catch (error) {
       this.#parts.failed.denyAfter(error, delivery);
     }
@@ -124,7 +123,7 @@ export class Forwarder {
     delivery.since = this.#context.clock.now();
     delivery.queued = ++this.#lastQueued;
     const { kind, from, to } = signal;
-    const ofRexCall = isRpc && kind === SIGNAL.SEND ? callerMonitor(signal, OPERATION.CALL) : undefined;
+    const ofRexCall = isRpc && kind === SIGNAL.SEND ? delivery.envelope.request : undefined;
     const ref = kind === SIGNAL.MONITOR ? signal.ref : ofRexCall;
     const isRelation = ref !== undefined || (kind === SIGNAL.LINK && to instanceof Pid);
     if (!isRelation || !belongsTo(source, from) || delivery.resolved === undefined) return;
@@ -196,88 +195,11 @@ export class Forwarder {
     this.#failedDials.set(queue, failed.set(egress, this.#lastQueued));
   }
 
-  /** Makes a signal wait if it depends on OTP's own processes on the receiver's node, and those are not known yet. */
-  #learnSystem({ signal, direction, isRpc, to }: Delivery, target: Connection): Progress {
-    const isRexCall = isRpc && signal.kind === SIGNAL.SEND;
-    if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
-    const { system, flowControl } = stateOf(target);
-    // The number of a pid from before a restart says nothing about which processes the node has now.
-    const until = system.learn(to instanceof Pid && target.hasCreation(to.creation) ? to : undefined);
-    return until === undefined || waitForAnswer(this.#context, until, flowControl.isDraining);
-  }
-
-  /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */
-  #authorize(delivery: Delivery, target: Connection): boolean {
-    const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
-    const { policy } = direction;
-    const isMessage = signal.kind === SIGNAL.SEND;
-    if (delivery.isRpc)
-      return (!isMessage || this.#mayAnswer(delivery)) && this.#parts.rpc.authorize(delivery);
-    delivery.trace = policy.trusted;
-    if (policy.trusted) return true;
-    // Not every message has passed `forward`, and a reload may have added the PubSub since.
-    if (isMessage && policy.broadcasts.length > 0) delivery.broadcast ??= direction.broadcasts.startFor(to);
-    if (delivery.broadcast !== undefined && !this.#crosses(delivery.broadcast, delivery)) return false;
-    // A forwarded log event is checked as `io`, because logging is allowed wherever printing is.
-    const isLog = delivery.operation === OPERATION.IO;
-    const operation = isLog
-      ? OPERATION.IO
-      : isMessage
-        ? classify(body.out, to instanceof Reference)
-        : required(OPERATIONS_OF[signal.kind], "the signal's operation");
-    if (operation === OPERATION.CALL && !this.#mayAnswer(delivery)) return false;
-    delivery.systemName = to instanceof Pid ? stateOf(target).system.nameOf(to) : undefined;
-    const decisions =
-      to instanceof Atom && !isLog
-        ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
-        : policy.pid(source.peer, node, delivery.systemName);
-    const decision = required(decisions[operation], "the policy decision for the operation");
-    delivery.operation = operation;
-    delivery.trace = decision.trace;
-    const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
-    const found = size > 0 ? body.found : 0;
-    // Do not cache the decision for a message with a native record. The record becomes a tuple for nodes that cannot
-    // decode it, so the decision can differ between group members.
-    const before = (found & FOUND.RECORD) === 0 ? decided?.get(decision) : undefined;
-    if (before !== undefined) return before;
-    const verdict = this.#context.audit.apply(decision, size, found, delivery);
-    decided?.set(decision, verdict === VERDICT.ALLOWED);
-    if (verdict === VERDICT.ALLOWED) return true;
-    this.#parts.failed.answer(delivery, isOverLimit(verdict) ? SYSTEM_LIMIT : NOPROC);
-    return false;
-  }
-
-  /**
-   * Denies a call whose answer would go to one of OTP's own processes. That answer would never pass the bridge, and `rex`
-   * would take it for a request. A function's result may not go to any process of its own cluster.
-   */
-  #mayAnswer(delivery: Delivery): boolean {
-    const { direction, body, isRpc } = delivery;
-    const { self, mirrors, node } = direction.to;
-    const pid = direction.policy.trusted ? undefined : replyAddress(body.out, self);
-    if (pid === undefined || mirrors.has(pid.node)) return true;
-    const home = node.connection(pid.node);
-    if (!isRpc && (home === undefined || stateOf(home).system.nameOf(pid) === undefined)) return true;
-    this.#parts.failed.deny(delivery, "the call's reply address is a process of the receiving cluster");
-    return false;
-  }
-
-  /** Checks a message for the workers of a PubSub, and answers it if it is denied. */
-  #crosses(broadcast: BroadcastState, delivery: Delivery): boolean {
-    // As with decisions, the copies of a message with a native record can differ.
-    if (broadcast.crosses !== undefined && (delivery.body.found & FOUND.RECORD) === 0)
-      return broadcast.crosses;
-    const denial = delivery.direction.broadcasts.check(broadcast, delivery.body);
-    if (denial === undefined) return broadcast.crosses === true;
-    this.#parts.failed.deny(delivery, denial.reason, denial.label);
-    return false;
-  }
-
   /** Whether this is the request of a call whose caller has already been told `noproc`. */
   #isAbandoned(delivery: Delivery): boolean {
     const { source, signal, to, isRpc } = delivery;
     if (isRpc || signal.kind !== SIGNAL.SEND || to instanceof Reference) return false;
-    if (!stateOf(source).missing.includes(signal)) return false;
+    if (!stateOf(source).missing.includes(delivery)) return false;
     delivery.operation = OPERATION.CALL;
     this.#context.calls.failed(delivery, "noproc");
     return true;
@@ -292,7 +214,6 @@ export class Forwarder {
     else this.#send(delivery, target);
     if (delivery.direction.to.mirrors.size > 0) markWritten(hopOf(delivery, target));
     delivery.cluster.counters.forwarded++;
-    this.#context.traffic.forwarded(delivery);
     if (!isBroadcastToSite(delivery)) stateOf(target).flowControl.count(delivery, frames.bytes - before);
   }
 
@@ -341,10 +262,10 @@ export class Forwarder {
     const { to } = delivery;
     const sender = from instanceof Pid ? translator.pid(from) : undefined;
     if (to instanceof Atom) stateOf(target).budget.charge(delivery.cluster, source.peer, to);
+    const token = kind === SIGNAL.SEND ? this.#context.calls.sending(delivery, target) : undefined;
     if (this.#isPriority(delivery, target))
       signals.sendPriority(sender!, to as Reference, body, kind === SIGNAL.EXIT2);
     else if (kind === SIGNAL.SEND) {
-      const token = this.#context.calls.token(delivery, target);
       if (to instanceof Pid) signals.send(sender ?? translator.unknownSender(source), to, body, token);
       else if (to instanceof Atom) signals.sendName(sender!, to, body, token);
       else signals.sendAlias(sender!, to, body, token);

@@ -1,6 +1,6 @@
-import { SIGNAL } from "@isthmus/core/channel";
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { SIZES } from "@isthmus/core/internal";
-import { Atom, atom, Pid, type Reference } from "@isthmus/etf";
+import { Atom, atom, Pid, type Reference, TermMap } from "@isthmus/etf";
 import { openProxy } from "../identity/translator.ts";
 import { classify } from "../policy/classify.ts";
 import { OPERATION } from "../policy/operation.ts";
@@ -9,14 +9,17 @@ import { ANY_TARGET, CopiedTerm } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
+import { OWN_TERMS } from "./own-terms.ts";
+import { readTuple } from "./read-tuple.ts";
 import { NOCONNECTION, NOPROC } from "./reasons.ts";
-import { leaderOfLog } from "./relations/caller-monitor.ts";
 import { type ForwardedRpc, REX } from "./targets/forwarded-rpc.ts";
 import { peekCall } from "./targets/peek-call.ts";
 import type { Routes } from "./targets/routes.ts";
 
 /** The process that gets the log events of functions whose group leader is on another node. */
 const LOGGER_PROXY = atom("logger_proxy");
+const LOG = atom("log");
+const GROUP_LEADER = atom("gl");
 /** The process that answers pings, on every node. */
 const NET_KERNEL = atom("net_kernel");
 
@@ -90,7 +93,7 @@ export class Resolver {
     const exported = this.#routes.find(name);
     if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
-      const route = exported.pick(source, signal, (ref) => failed.failCall(delivery, ref, NOCONNECTION));
+      const route = exported.pick(delivery, (ref) => failed.failCall(delivery, ref, NOCONNECTION));
       // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for
       // `orders`.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
@@ -144,10 +147,11 @@ export class Resolver {
     const { kind, missingBytes } = delivery.signal;
     if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
       return kind === SIGNAL.MONITOR ? "done" : "ours";
+    delivery.called = peekCall(delivery.signal);
     if (this.#rpc.resolve(delivery))
       return delivery.node !== undefined || this.#rpc.choose(delivery) ? "found" : "done";
     if (missingBytes > 0) return "ours";
-    this.#rpc.deny(delivery, peekCall(delivery.signal));
+    this.#rpc.deny(delivery);
     return "done";
   }
 
@@ -192,4 +196,15 @@ export class Resolver {
     delivery.body = this.#unrouted.copy(delivery.signal, bodyStart, bodyEnd, ANY_TARGET);
     return true;
   }
+}
+
+/** The group leader in a log event: `{log, Level, Report, Meta}` or `{log, Level, Format, Args, Meta}`. */
+function leaderOfLog(signal: Signal): Pid | undefined {
+  const meta = readTuple(signal, OWN_TERMS, (reader, size) => {
+    if (size < 4 || reader.term() !== LOG) return undefined;
+    for (let i = 2; i < size; i++) reader.term();
+    return reader.term();
+  });
+  const leader = meta instanceof TermMap ? meta.get(GROUP_LEADER) : undefined;
+  return leader instanceof Pid ? leader : undefined;
 }

@@ -14,9 +14,9 @@
 //      anything else  a process of our own node
 // 2. Copy the body for billing1, which must be connected first. Pids and references are translated, and every term
 //    gets a canonical encoding that the receiver can decode. Atoms keep their atom cache references (etf's
-//    `atom-references.ts`). Steps 2 to 4 are in `forwarder.ts`.
-// 3. Authorize: does the policy allow the copy? The policy checks the exact bytes that are sent, so an unusual
-//    encoding cannot hide a request. `AuditLog.apply` makes the final decision: it applies `rate` and
+//    `atom-references.ts`). `forwarder.ts` runs steps 2 to 4.
+// 3. Authorize: does the policy allow the copy? (`authorizer.ts`) The policy checks the exact bytes that are sent, so
+//    an unusual encoding cannot hide a request. `AuditLog.apply` makes the final decision: it applies `rate` and
 //    `policy_mode: log`, and writes the log. Denied signals are answered (`failed-signals.ts`).
 // 4. Forward: write the control message and the copy to the connection with billing1. The header assigns each atom
 //    a slot in billing1's atom cache (core's `dist-header-writer.ts`). The reply takes the same steps through
@@ -39,8 +39,8 @@
 //
 // Mirrors (`../mirror`) are additional nodes that the bridge runs. A signal sent to a mirror goes to the mirrored node.
 // Groups (`../groups`) intercept messages to some of our own processes and forward them to every member. A cluster at
-// another site is treated like any other cluster. Tracing (`../tracing`) chooses the `seq_trace` token of each
-// forwarded signal, and is told how calls end.
+// another site is treated like any other cluster. Metrics and tracing follow each call on the record of its
+// monitor (`../traffic/calls.ts`).
 
 import type { Connection, SignalRouter } from "@isthmus/core";
 import { SIGNAL, type Signal } from "@isthmus/core/channel";

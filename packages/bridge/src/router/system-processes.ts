@@ -16,8 +16,8 @@ import { type Clock, pause } from "@isthmus/wire";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import type { OwnMonitors } from "./own-monitors.ts";
 import { OWN_TERMS } from "./own-terms.ts";
+import { readTuple } from "./read-tuple.ts";
 import { SYSTEM_LIMIT } from "./reasons.ts";
-import { readTuple } from "./relations/caller-monitor.ts";
 
 const LOOKUP_MS = 100;
 const BURST = 5;

@@ -39,9 +39,10 @@ import { Rounds } from "../router/targets/rounds.ts";
 import { People } from "../sites/people.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
 import { Sites } from "../sites/sites.ts";
-import { Calls } from "../tracing/calls.ts";
+import { CallTracing } from "../tracing/call-tracing.ts";
 import { Tracer } from "../tracing/tracer.ts";
 import { AuditLog } from "../traffic/audit.ts";
+import { Calls } from "../traffic/calls.ts";
 import { TrafficMeter } from "../traffic/meter.ts";
 import type { TapOptions } from "../traffic/tap.ts";
 import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
@@ -101,7 +102,7 @@ export class Bridge implements AsyncDisposable {
   readonly #mirrors: Mirrors;
   readonly #isolation: IsolationWatch;
   readonly #tracer: Tracer;
-  readonly #calls: Calls;
+  readonly #tracing: CallTracing;
   #closing = false;
 
   /** Use {@link startBridge}. */
@@ -113,11 +114,12 @@ export class Bridge implements AsyncDisposable {
     this.#clock = clock;
     const router = (id: string): Router => this.router(id);
     this.#tracer = new Tracer(logger, clock);
-    this.#calls = new Calls(() => this.#context, this.#tracer);
+    this.#tracing = new CallTracing(() => this.#context, this.#tracer);
+    const traffic = new TrafficMeter();
     this.#context = {
       audit: new AuditLog(options.logger ?? logger, clock),
-      traffic: new TrafficMeter(clock),
-      calls: this.#calls,
+      traffic,
+      calls: new Calls(clock, traffic.taps, this.#tracing),
       policy: new Policy(this.#plan, clock),
       cluster: router,
       limits: DEFAULT_BRIDGE_LIMITS,
@@ -272,7 +274,7 @@ export class Bridge implements AsyncDisposable {
     const members = Array.from(this.#members.values(), (member) => member.close());
     await Promise.all([mirrors, ...members, this.#sites?.close()]);
     this.#people.close();
-    this.#calls.close();
+    this.#tracing.close();
     this.#context.audit.close();
     await Promise.all([this.#state.close(), this.#tracer.close()]);
   }

@@ -17,7 +17,7 @@ import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
 import { DEFAULT_SAMPLE, type TracingOptions } from "../plan/tracing-options.ts";
-import type { BridgedCluster } from "../router/cluster.ts";
+import type { Sender } from "../router/relations/call.ts";
 import { OtherWork, type Receiver } from "./other-work.ts";
 import { type ExportStatus, OtlpExporter } from "./otlp.ts";
 import { MAX_PARTS, type SlowCall, Slowest } from "./slowest.ts";
@@ -30,12 +30,6 @@ export interface TracingStatus extends ExportStatus {
   readonly sample: number;
   /** The slowest sampled calls of the last five minutes, the slowest first. */
   readonly slowest: readonly SlowCall[];
-}
-
-/** A process and its cluster. The pid alone is not enough, because the same pid can exist in two clusters. */
-export interface Sender {
-  readonly cluster: BridgedCluster;
-  readonly pid: Pid;
 }
 
 /** A call that carries the label of an open span, and so may turn out to be that span's child. */

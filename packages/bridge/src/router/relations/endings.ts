@@ -2,7 +2,7 @@
 
 import type { Connection } from "@isthmus/core";
 import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
-import { Pid } from "@isthmus/etf";
+import { Pid, type Term } from "@isthmus/etf";
 import { readBody } from "../../traffic/tap.ts";
 import type { RouterContext } from "../context.ts";
 import { type Hop, markForAllMirrors } from "../flow/egress.ts";
@@ -11,7 +11,7 @@ import type { Sender } from "../flow/signal-queue.ts";
 import { NOCONNECTION, type Reason, SYSTEM_LIMIT } from "../reasons.ts";
 import { stateOf } from "../state-of.ts";
 import { forwardReason } from "./exit-reason.ts";
-import type { ClusterMonitor, End, Relation } from "./relation.ts";
+import type { End, Relation } from "./relation.ts";
 
 /** A larger exit reason cannot be one of the atoms that a bridge generates. */
 const OWN_REASON_BYTES = 16;
@@ -21,13 +21,10 @@ export function breakRelation(
   context: RouterContext,
   relation: Relation,
   reason: Reason,
-  event: "end" | "drop" = "end",
+  event: "break" | "drop" | "end" = "break",
 ): void {
   if (!relation.isForwarded || !relation.apply(event)) return;
-  if (relation.isMonitor) {
-    context.calls.ended(relation as ClusterMonitor, reason.outcome);
-    context.traffic.ended(relation.ref!);
-  }
+  relation.call?.end(reason.outcome);
   demonitor(context, relation);
   relation.abandon();
   const [near, far] = relation.ends();
@@ -66,14 +63,15 @@ export function loseRelations(context: RouterContext, connection: Connection): v
   const { relations } = stateOf(connection);
   // This also cancels queued calls to `rex`. Another site's bridge would monitor `rex` for them, and never be told to stop.
   for (const request of relations.queued.values()) if (request.isMonitor) request.apply("remove");
-  const inForce = relations.all().filter((relation) => relation.isForwarded && relation.state !== "ending");
+  // The end of a relation that is lost or ending already has its place in a queue.
+  const inForce = relations.all().filter(({ state }) => state === "active" || state === "spawning");
   for (const relation of inForce) relation.apply("disconnect");
   const otherEnd = (relation: Relation) => {
     const { direction, target } = hopBetween(...relation.ends(connection));
     return [direction, target] as const;
   };
   endAll(context, connection, inForce, otherEnd, (relation) =>
-    breakRelation(context, relation, NOCONNECTION),
+    breakRelation(context, relation, NOCONNECTION, "end"),
   );
 }
 
@@ -121,8 +119,13 @@ function fire(
   if (isName) markForAllMirrors(cluster, connection);
 }
 
+/** Decodes the reason of a DOWN or exit signal if it is small enough to be one that a BEAM or a bridge generates. */
+export function smallReason(signal: Signal): Term | undefined {
+  return signal.bodyEnd - signal.bodyStart <= OWN_REASON_BYTES ? readBody(signal) : undefined;
+}
+
 /** Whether a DOWN has one of the reasons with which a bridge reports a dropped message. */
 function reportsLoss(signal: Signal): boolean {
-  const reason = signal.bodyEnd - signal.bodyStart <= OWN_REASON_BYTES ? readBody(signal) : undefined;
+  const reason = smallReason(signal);
   return reason === SYSTEM_LIMIT.atom || reason === NOCONNECTION.atom;
 }

@@ -79,12 +79,12 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
   if (!direction.queues.post(node, { source, sender, bytes: 0, step })) endRelations();
 }
 
-function receiverOf({ source, signal, to, route, isGroupMessage }: Delivery): End {
+function receiverOf(delivery: Delivery): End {
+  const { source, to, route, isGroupMessage } = delivery;
   if (isGroupMessage) return undefined;
   if (!(to instanceof Reference)) return route?.address ?? to;
-  // The alias of a call is the reference of the caller's monitor.
-  const { watched } = stateOf(source).relations;
-  return signal.to instanceof Reference ? watched.get(referenceNumbers(signal.to))?.watcher : undefined;
+  const { answer } = delivery.envelope;
+  return answer && stateOf(source).relations.watched.get(referenceNumbers(answer))?.watcher;
 }
 
 /** The connections that a node has with the bridge's own node and with its mirrors. */

@@ -1,9 +1,7 @@
-import type { Signal } from "@isthmus/core/channel";
 import type { Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
-import { OPERATION } from "../../policy/operation.ts";
-import { callerMonitor } from "./caller-monitor.ts";
+import type { Envelope } from "../envelope.ts";
 
 /**
  * How long a monitor is remembered. A call's request normally arrives right after its monitor, but large messages or
@@ -38,10 +36,10 @@ export class MissingProcesses {
   }
 
   /** Whether a message is the request of a call that has already ended with `noproc`. */
-  includes(request: Signal): boolean {
+  includes(message: { readonly envelope: Envelope }): boolean {
     if (this.#monitors.size === 0) return false;
     if (this.#clock.now() - this.#lastAt > REMEMBER_MS) this.#monitors.clear();
-    const monitor = callerMonitor(request, OPERATION.CALL);
+    const monitor = message.envelope.request;
     return monitor !== undefined && this.#monitors.has(referenceNumbers(monitor));
   }
 }

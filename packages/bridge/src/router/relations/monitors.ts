@@ -2,14 +2,12 @@ import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
-import { OPERATION } from "../../policy/operation.ts";
 import type { RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
-import type { Reason } from "../reasons.ts";
+import { NOPROC, type Reason } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
 import { stateOf } from "../state-of.ts";
-import { callerMonitor } from "./caller-monitor.ts";
-import { breakRelation, demonitor, forwardExit } from "./endings.ts";
+import { breakRelation, demonitor, forwardExit, smallReason } from "./endings.ts";
 import type { ClusterMonitor } from "./relation.ts";
 
 /** Handles the signals of monitors between clusters. */
@@ -37,7 +35,6 @@ export class ClusterMonitors {
     const to = delivery.to as Pid | Atom;
     monitor.bind(direction, route);
     monitor.establish("forward", { target, watcherThere, to, refThere });
-    this.#context.traffic.monitored(delivery, ref);
     target.signals.monitor(watcherThere, to, refThere);
   }
 
@@ -45,10 +42,8 @@ export class ClusterMonitors {
   demonitor(source: Connection, ref: Reference): boolean {
     const { held, queued } = stateOf(source).relations;
     const key = referenceNumbers(ref);
-    const monitor = held.get(key) as ClusterMonitor | undefined;
+    const monitor = held.get(key);
     if (monitor === undefined) return queued.get(key)?.apply("remove") === true;
-    this.#context.calls.ended(monitor, "timeout");
-    this.#context.traffic.ended(monitor.ref);
     monitor.apply("remove");
     demonitor(this.#context, monitor);
     return true;
@@ -62,13 +57,12 @@ export class ClusterMonitors {
     if (relation.state === "ending") return true;
     if (relation.isMonitor) {
       const monitor = relation as ClusterMonitor;
-      const isMissing = context.traffic.down(monitor, signal);
+      const isMissing = smallReason(signal) === NOPROC.atom;
       context.calls.down(monitor, signal, isMissing);
-      context.traffic.ended(monitor.ref);
       if (isMissing) {
         monitor.direction.from.counters.undeliverable++;
         monitor.route?.missing(target);
-        if (!(monitor.address instanceof Pid)) stateOf(monitor.source).missing.add(monitor.ref);
+        stateOf(monitor.source).missing.add(monitor.ref);
       }
     }
     forwardExit(context, relation, target, signal);
@@ -87,8 +81,8 @@ export class ClusterMonitors {
  * DOWN may wait in another queue, and without it the caller would conclude that its earlier messages had all arrived.
  * @returns a promise if the message has to wait
  */
-export function earlierDowns(source: Connection, message: Signal): Promise<unknown> | undefined {
-  const ref = callerMonitor(message, OPERATION.REPLY);
+export function earlierDowns({ source, envelope }: Delivery): Promise<unknown> | undefined {
+  const ref = envelope.answer;
   const call = ref && stateOf(source).relations.watched.get(referenceNumbers(ref));
   // The monitors of a caller that has disconnected end behind this message, so waiting for them would never end.
   if (call === undefined || call.address instanceof Pid || call.source.closeReason !== undefined)

@@ -14,6 +14,7 @@ import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Reason } from "../reasons.ts";
 import { stateOf } from "../state-of.ts";
 import type { Destination } from "../targets/destination.ts";
+import type { Call } from "./call.ts";
 import { linkKey } from "./relation-table.ts";
 import { countUntilEnd } from "./running-functions.ts";
 
@@ -43,7 +44,9 @@ export type Event =
   | "disconnect"
   /** A message between the two processes was dropped. */
   | "drop"
-  /** A process has exited, or the bridge can no longer carry the relation. */
+  /** The bridge can no longer carry the relation. */
+  | "break"
+  /** A process has exited, the request was refused, or the last signals of a lost node have been sent. */
   | "end"
   /** The DOWN or exit signal has been written, or its receiver has disconnected. */
   | "written"
@@ -54,9 +57,10 @@ const TRANSITIONS: Readonly<Record<State, Partial<Record<Event, State>>>> = {
   new: { queue: "queued", forward: "active", spawn: "spawning", end: "ending" },
   queued: { forward: "active", orphan: "orphaned", end: "ending", remove: "ended" },
   orphaned: { forward: "active", remove: "ended" },
-  spawning: { reply: "active", end: "ending", remove: "ended" },
-  active: { disconnect: "lost", drop: "ending", end: "ending", remove: "ended" },
-  lost: { drop: "ending", end: "ending", remove: "ended" },
+  spawning: { reply: "active", break: "ending", end: "ending", remove: "ended" },
+  active: { disconnect: "lost", drop: "ending", break: "ending", end: "ending", remove: "ended" },
+  // Its end already has a place in a queue. A later place could be behind an answer that waits for it (`earlierDowns`).
+  lost: { end: "ending", remove: "ended" },
   ending: { written: "ended" },
   ended: {},
 };
@@ -120,6 +124,8 @@ export class Relation implements NearSide, FarSide {
   queuedFor: Atom | undefined;
   /** Set for a monitor of an exported name or function. */
   route: Destination | undefined;
+  /** Set for the monitor of a call once its request has been forwarded. */
+  call: Call | undefined;
   /**
    * Set while it is `ending` with a process's own exit reason. If an earlier message of that process is lost in the
    * meantime, `loss` replaces the reason, which would suggest that every message had arrived.
@@ -247,6 +253,8 @@ export class Relation implements NearSide, FarSide {
       byTarget.delete(this.to, this);
       this.#record(watched, this.#keyThere!, false);
     }
+    // A caller that removes its monitor has stopped waiting. Any other ending has already given the call its outcome.
+    this.call?.end("timeout");
     this.route?.release(this.watcher, this.ref!);
     if (this.#onEnded !== undefined) for (const resolve of this.#onEnded) resolve();
   }
@@ -264,4 +272,5 @@ export interface PendingSpawn extends Omit<NearSide, "address"> {
   readonly watcherThere: Pid;
   readonly refThere: Reference;
   readonly relations: number;
+  readonly call: Call | undefined;
 }

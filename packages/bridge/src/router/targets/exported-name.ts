@@ -1,16 +1,13 @@
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
+import type { Atom, Pid, Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
 import type { BridgedCluster } from "../cluster.ts";
-import { readTuple } from "../relations/caller-monitor.ts";
+import type { Delivery } from "../delivery.ts";
 import type { Bindings } from "./bindings.ts";
 import { chooseTarget } from "./choose-target.ts";
 import type { Destination, DestinationOwner } from "./destination.ts";
 import type { Target } from "./target.ts";
-
-const GEN_CALL = atom("$gen_call");
-const GEN_CAST = atom("$gen_cast");
 
 /** What an exported name needs from the table that it belongs to. */
 export interface NameTable {
@@ -59,10 +56,10 @@ export class ExportedName implements DestinationOwner {
   }
 
   /** Chooses where a signal goes. Its sender must be a pid. */
-  pick(source: Connection, signal: Signal, fire: Fire): Destination {
-    const bound = this.#bindings.isEmpty ? undefined : this.#bound(signal, fire);
+  pick(delivery: Delivery, fire: Fire): Destination {
+    const bound = this.#bindings.isEmpty ? undefined : this.#bound(delivery.signal, fire);
     if (bound !== undefined) return bound;
-    return this.targets.length === 1 ? this.targets[0]!.pick() : this.#choose(source, signal);
+    return this.targets.length === 1 ? this.targets[0]!.pick() : this.#choose(delivery);
   }
 
   /**
@@ -108,7 +105,8 @@ export class ExportedName implements DestinationOwner {
     );
   }
 
-  #choose(source: Connection, signal: Signal): Destination {
+  #choose(delivery: Delivery): Destination {
+    const { source, signal } = delivery;
     const { targets } = this;
     const caller = signal.from as Pid;
     const { cluster, enforces } = this.#table;
@@ -122,7 +120,7 @@ export class ExportedName implements DestinationOwner {
         const info = decisions[OPERATION.INFO]!.allows;
         const isAlike =
           decisions[OPERATION.CALL]!.allows === info && decisions[OPERATION.CAST]!.allows === info;
-        return isAlike ? info : decisions[operationOf(signal)]!.allows;
+        return isAlike ? info : decisions[delivery.envelope.operation]!.allows;
       };
       const target = chooseTarget(targets, caller, allows);
       if (target !== undefined) return target.pick(allows);
@@ -135,9 +133,3 @@ export class ExportedName implements DestinationOwner {
 const BY_CONTENT = -1;
 const MONITOR_OPERATIONS: readonly number[] = [OPERATION.CALL, OPERATION.MONITOR];
 const MESSAGE_OPERATIONS: readonly number[] = [BY_CONTENT];
-
-/** Guesses the operation, only in order to choose a target. The policy later checks the copy that is actually sent. */
-function operationOf(signal: Signal): number {
-  const tag = readTuple(signal, { maxElements: 4 }, (reader, size) => (size < 2 ? undefined : reader.term()));
-  return tag === GEN_CALL ? OPERATION.CALL : tag === GEN_CAST ? OPERATION.CAST : OPERATION.INFO;
-}

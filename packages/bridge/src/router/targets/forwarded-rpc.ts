@@ -6,7 +6,6 @@ import { type FunctionCall, rexCall, spawnedCall } from "../../policy/classify.t
 import { isOverLimit, VERDICT } from "../../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../../policy/operation.ts";
 import { outcomeOf } from "../../tracing/call-signals.ts";
-import type { Outcome } from "../../tracing/span.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import { chargeNames, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
@@ -14,7 +13,6 @@ import type { FailedSignals } from "../failed-signals.ts";
 import { endAll, notify } from "../flow/notices.ts";
 import { OWN_TERMS } from "../own-terms.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "../reasons.ts";
-import { callerMonitor } from "../relations/caller-monitor.ts";
 import { trustedToken } from "../relations/exit-reason.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
 import {
@@ -27,7 +25,6 @@ import {
 import { countUntilEnd } from "../relations/running-functions.ts";
 import { referenceIn, required } from "../required.ts";
 import { stateOf } from "../state-of.ts";
-import { peekCall } from "./peek-call.ts";
 import { EVALUATE, withRexRequest } from "./rex-request.ts";
 import type { Routes } from "./routes.ts";
 
@@ -84,14 +81,13 @@ export class ForwardedRpc {
    */
   choose(delivery: Delivery): boolean {
     const { cluster, failed, routes } = this.#parts;
-    const call = peekCall(delivery.signal);
+    const call = delivery.called;
     const route = call && routes.pickFunction(delivery.source, delivery.signal.from as Pid, call);
-    if (call === undefined || route === undefined) return this.deny(delivery, call);
+    if (call === undefined || route === undefined) return this.deny(delivery);
     delivery.route = route;
     delivery.direction = cluster.direction(route.cluster);
     delivery.node = route.node;
     if (delivery.node !== undefined) return true;
-    delivery.mfa = call.mfa;
     failed.answer(delivery, NOCONNECTION);
     return false;
   }
@@ -99,31 +95,28 @@ export class ForwardedRpc {
   /** Whether a rule allows the function. The request must already have been copied for its node. */
   authorize(delivery: Delivery): boolean {
     const { context, failed } = this.#parts;
-    const { source, mirrored, body, direction } = delivery;
+    const { source, signal, mirrored, body, direction } = delivery;
     const { policy } = direction;
     delivery.trace = policy.trusted;
-    if (mirrored !== undefined && policy.trusted) return true;
+    if (mirrored !== undefined && policy.trusted && signal.kind === SIGNAL.SPAWN_REQUEST) return true;
     const call = readCall(delivery);
+    delivery.called = call;
     const decision =
       call && policy.rpc(call.mfa, source.peer.text, delivery.receiverNode.text, call.operation);
-    if (call === undefined || decision === undefined) return this.deny(delivery, call);
+    if (call === undefined || decision === undefined) return this.deny(delivery);
     delivery.operation = call.operation;
-    delivery.mfa = call.mfa;
     delivery.trace = decision.trace;
     const verdict = context.audit.apply(decision, body.out.length, body.found, delivery);
     if (verdict === VERDICT.ALLOWED) return true;
     if (isOverLimit(verdict)) failed.answer(delivery, SYSTEM_LIMIT);
-    else this.#refuse(delivery, call);
+    else this.#refuse(delivery);
     return false;
   }
 
-  /**
-   * Denies a request, and lets our own node answer that the function does not exist.
-   * @param call the requested function, if it is known
-   */
-  deny(delivery: Delivery, call: FunctionCall | undefined): false {
+  /** Denies a request, and lets our own node answer that the function does not exist. */
+  deny(delivery: Delivery): false {
     const { context, cluster } = this.#parts;
-    const { source, signal } = delivery;
+    const { source, signal, called: call } = delivery;
     const { kind, module, function: name, arity } = signal;
     const isSpawn = kind === SIGNAL.SPAWN_REQUEST;
     const target = call?.mfa ?? (isSpawn ? `${module?.text}:${name?.text}/${arity}` : undefined);
@@ -132,12 +125,12 @@ export class ForwardedRpc {
       const record = { cluster: cluster.id, node: source.peer.text, operation, target };
       context.audit.deny({ ...record, ...context.policy.countDenied(record) }, "(rpc)");
     }
-    this.#refuse(delivery, call);
+    this.#refuse(delivery);
     return false;
   }
 
-  #refuse(delivery: Delivery, call: FunctionCall | undefined): void {
-    this.#parts.context.calls.failed(delivery, "denied", call?.mfa);
+  #refuse(delivery: Delivery): void {
+    this.#parts.context.calls.failed(delivery, "denied");
     this.#parts.answer(delivery);
   }
 
@@ -166,8 +159,7 @@ export class ForwardedRpc {
     // A function's result arrives in a DOWN. If there is no monitor, no result will come, so record the end of the call
     // now.
     if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
-      this.#ended(
-        request,
+      request.call?.end(
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
     if (belongsTo<Pid>(source, started) && (!isMonitored || requester.closeReason !== undefined))
@@ -198,7 +190,7 @@ export class ForwardedRpc {
         result = started;
       }
     } catch (error) {
-      this.#ended(request, "system_limit");
+      request.call?.end("system_limit");
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
@@ -211,6 +203,7 @@ export class ForwardedRpc {
         to: started as Pid,
         refThere: refs.refThere,
       });
+      if (relation.isMonitor) relation.call = request.call;
       relations.push(relation);
     };
     if (result instanceof Pid && isMonitored) add("monitor", request);
@@ -235,17 +228,10 @@ export class ForwardedRpc {
       [direction.to.direction(direction.from), source] as const;
     endAll(this.#parts.context, connection, spawns.values(), caller, (request) => {
       this.#forget(request);
-      this.#ended(request, "noconnection");
+      request.call?.end("noconnection");
       const { source, watcher, ref } = request;
       if (source.closeReason === undefined) source.signals.spawnReply(ref, watcher, 0, NOCONNECTION.atom);
     });
-  }
-
-  /** Records that a request has ended without a result from its function. */
-  #ended(request: PendingSpawn, outcome: Outcome): void {
-    const { calls, traffic } = this.#parts.context;
-    calls.ended(request, outcome);
-    traffic.ended(request.ref);
   }
 
   #forget({ source, direction }: PendingSpawn): void {
@@ -279,10 +265,19 @@ export class ForwardedRpc {
       : new TermBody().of(asked.filter((option) => option === LINK || option === MONITOR));
     const called = { module, function: signal.function!, arity: signal.arity };
     const leader = this.#groupLeader(direction, target, signal.groupLeader);
-    const token = context.calls.token(delivery, target);
+    const token = context.calls.sending(delivery, target);
     target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body, token);
     const relations = (hasOption(asked, LINK) ? LINKED : 0) | (hasOption(asked, MONITOR) ? MONITORED : 0);
-    spawns.set(key, { direction, source, watcher, ref, watcherThere, refThere, relations });
+    spawns.set(key, {
+      direction,
+      source,
+      watcher,
+      ref,
+      watcherThere,
+      refThere,
+      relations,
+      call: delivery.call,
+    });
     direction.from.limits.relations.count(source, 1);
   }
 
@@ -290,14 +285,14 @@ export class ForwardedRpc {
     const { context, monitors } = this.#parts;
     const { source, signal, direction, body, mirrored } = delivery;
     delivery.to = mirrored?.names?.of(REX) ?? REX;
-    const { leaderAt } = required(readCall(delivery), "the function of an allowed call");
+    const { leaderAt } = required(delivery.called, "the function of an allowed call");
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);
     // The caller monitors the bridge's `rex`, so the bridge must monitor the real `rex` on its behalf.
-    const ref = callerMonitor(signal, OPERATION.CALL);
+    const ref = delivery.envelope.request;
     monitors.monitor(delivery, target, ref);
-    const token = context.calls.token(delivery, target);
+    const token = context.calls.sending(delivery, target);
     const { system, ownMonitors } = stateOf(target);
     if (direction.policy.trusted || system.isOtp === false) {
       target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
@@ -338,7 +333,7 @@ function hasOption(options: readonly Term[], name: Atom): boolean {
  * Reads from a request's copied body which function it would run. Returns undefined if the signal is not a function
  * call.
  */
-export function readCall({ signal, body }: Delivery): FunctionCall | undefined {
+function readCall({ signal, body }: Delivery): FunctionCall | undefined {
   if (signal.kind !== SIGNAL.SPAWN_REQUEST) return rexCall(body.out, body.inner);
   return spawnedCall(body.out, signal.module!, signal.function!, signal.arity);
 }

@@ -1,0 +1,106 @@
+import type { Connection } from "@isthmus/core";
+import { SIGNAL } from "@isthmus/core/channel";
+import { Atom, Pid, Reference } from "@isthmus/etf";
+import { FOUND } from "@isthmus/etf/raw";
+import { classify, replyAddress } from "../policy/classify.ts";
+import { isOverLimit, VERDICT } from "../policy/decision.ts";
+import { OPERATION } from "../policy/operation.ts";
+import type { BroadcastState } from "./broadcasts.ts";
+import type { RouterContext } from "./context.ts";
+import { type Delivery, OPERATIONS_OF } from "./delivery.ts";
+import type { FailedSignals } from "./failed-signals.ts";
+import { waitForAnswer } from "./flow/egress.ts";
+import type { Progress } from "./flow/signal-queue.ts";
+import { NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
+import { required } from "./required.ts";
+import { stateOf } from "./state-of.ts";
+import type { ForwardedRpc } from "./targets/forwarded-rpc.ts";
+
+/** The third step in routing a signal, which decides from the copy of its body whether it may cross. */
+export class Authorizer {
+  readonly #context: RouterContext;
+  readonly #failed: FailedSignals;
+  readonly #rpc: ForwardedRpc;
+
+  constructor(context: RouterContext, failed: FailedSignals, rpc: ForwardedRpc) {
+    this.#context = context;
+    this.#failed = failed;
+    this.#rpc = rpc;
+  }
+
+  /** Makes a signal wait if it depends on OTP's own processes on the receiver's node, and those are not known yet. */
+  prepare({ signal, direction, isRpc, to }: Delivery, target: Connection): Progress {
+    const isRexCall = isRpc && signal.kind === SIGNAL.SEND;
+    if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
+    const { system, flowControl } = stateOf(target);
+    // The number of a pid from before a restart says nothing about which processes the node has now.
+    const until = system.learn(to instanceof Pid && target.hasCreation(to.creation) ? to : undefined);
+    return until === undefined || waitForAnswer(this.#context, until, flowControl.isDraining);
+  }
+
+  /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */
+  authorize(delivery: Delivery, target: Connection): boolean {
+    const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
+    const { policy } = direction;
+    const isMessage = signal.kind === SIGNAL.SEND;
+    if (delivery.isRpc) return (!isMessage || this.#mayAnswer(delivery)) && this.#rpc.authorize(delivery);
+    delivery.trace = policy.trusted;
+    if (policy.trusted) return true;
+    // Not every message has passed `Forwarder.forward`, and a reload may have added the PubSub since.
+    if (isMessage && policy.broadcasts.length > 0) delivery.broadcast ??= direction.broadcasts.startFor(to);
+    if (delivery.broadcast !== undefined && !this.#crosses(delivery.broadcast, delivery)) return false;
+    // A forwarded log event is checked as `io`, because logging is allowed wherever printing is.
+    const isLog = delivery.operation === OPERATION.IO;
+    const operation = isLog
+      ? OPERATION.IO
+      : isMessage
+        ? classify(body.out, to instanceof Reference)
+        : required(OPERATIONS_OF[signal.kind], "the signal's operation");
+    if (operation === OPERATION.CALL && !this.#mayAnswer(delivery)) return false;
+    delivery.systemName = to instanceof Pid ? stateOf(target).system.nameOf(to) : undefined;
+    const decisions =
+      to instanceof Atom && !isLog
+        ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
+        : policy.pid(source.peer, node, delivery.systemName);
+    const decision = required(decisions[operation], "the policy decision for the operation");
+    delivery.operation = operation;
+    delivery.trace = decision.trace;
+    const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
+    const found = size > 0 ? body.found : 0;
+    // Do not cache the decision for a message with a native record. The record becomes a tuple for nodes that cannot
+    // decode it, so the decision can differ between group members.
+    const before = (found & FOUND.RECORD) === 0 ? decided?.get(decision) : undefined;
+    if (before !== undefined) return before;
+    const verdict = this.#context.audit.apply(decision, size, found, delivery);
+    decided?.set(decision, verdict === VERDICT.ALLOWED);
+    if (verdict === VERDICT.ALLOWED) return true;
+    this.#failed.answer(delivery, isOverLimit(verdict) ? SYSTEM_LIMIT : NOPROC);
+    return false;
+  }
+
+  /**
+   * Denies a call whose answer would go to one of OTP's own processes. That answer would never pass the bridge, and `rex`
+   * would take it for a request. A function's result may not go to any process of its own cluster.
+   */
+  #mayAnswer(delivery: Delivery): boolean {
+    const { direction, body, isRpc } = delivery;
+    const { self, mirrors, node } = direction.to;
+    const pid = direction.policy.trusted ? undefined : replyAddress(body.out, self);
+    if (pid === undefined || mirrors.has(pid.node)) return true;
+    const home = node.connection(pid.node);
+    if (!isRpc && (home === undefined || stateOf(home).system.nameOf(pid) === undefined)) return true;
+    this.#failed.deny(delivery, "the call's reply address is a process of the receiving cluster");
+    return false;
+  }
+
+  /** Checks a message for the workers of a PubSub, and answers it if it is denied. */
+  #crosses(broadcast: BroadcastState, delivery: Delivery): boolean {
+    // As with decisions, the copies of a message with a native record can differ.
+    if (broadcast.crosses !== undefined && (delivery.body.found & FOUND.RECORD) === 0)
+      return broadcast.crosses;
+    const denial = delivery.direction.broadcasts.check(broadcast, delivery.body);
+    if (denial === undefined) return broadcast.crosses === true;
+    this.#failed.deny(delivery, denial.reason, denial.label);
+    return false;
+  }
+}

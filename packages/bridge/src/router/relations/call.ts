@@ -1,0 +1,62 @@
+import type { BodySource } from "@isthmus/core/channel";
+import type { Pid } from "@isthmus/etf";
+import type { Clock } from "@isthmus/wire";
+import type { Outcome } from "../../tracing/span.ts";
+import type { NodeTraffic, Traffic } from "../../traffic/traffic.ts";
+import type { BridgedCluster } from "../cluster.ts";
+import type { CopiedTerm } from "../copied-term.ts";
+
+/** A process and its cluster. The pid alone is not enough, because the same pid can exist in two clusters. */
+export interface Sender {
+  readonly cluster: BridgedCluster;
+  readonly pid: Pid;
+}
+
+/** What tracing keeps about a call that is sampled, or whose caller has sent a `seq_trace` token. */
+export interface CallTrace {
+  /** The caller's own token. `hasCrossed` says whether it was forwarded to the receiver. */
+  readonly token: (BodySource & { isContinuedBy(copy: CopiedTerm): boolean }) | undefined;
+  readonly hasCrossed: boolean;
+  end(outcome: Outcome, answerBytes: number, answerer: Sender | undefined): void;
+}
+
+/**
+ * A call whose request has been forwarded. It is kept on the record of its caller's monitor, so whatever ends the monitor
+ * also ends the call. A function's call stays with its spawn request until the spawn reply creates that monitor.
+ */
+export class Call {
+  /** The counters that it counts towards. Undefined if the caller has no monitor, because we cannot see such a caller give up. */
+  readonly traffic: Traffic | undefined;
+  /** Whether this is an `erpc` call, whose result arrives as the exit reason of a process. */
+  readonly isSpawn: boolean;
+  trace: CallTrace | undefined;
+  isOpen = true;
+  readonly #node: NodeTraffic | undefined;
+  readonly #clock: Clock;
+  readonly #since: number;
+
+  /** @param node the statistics in which the call already counts as in flight */
+  constructor(clock: Clock, isSpawn: boolean, traffic?: Traffic, node?: NodeTraffic) {
+    this.traffic = traffic;
+    this.isSpawn = isSpawn;
+    this.#node = node;
+    this.#clock = clock;
+    this.#since = clock.now();
+  }
+
+  /** Counts the call and ends its span, unless it has ended already. @returns its duration in milliseconds */
+  end(outcome: Outcome, answerBytes = 0, answerer?: Sender): number | undefined {
+    if (!this.isOpen) return undefined;
+    this.isOpen = false;
+    const ms = this.#clock.now() - this.#since;
+    if (isAnswer(outcome)) this.traffic?.answered(ms, answerBytes, this.#node);
+    else this.traffic?.failed(this.#node);
+    this.trace?.end(outcome, answerBytes, answerer);
+    return ms;
+  }
+}
+
+/** A function may return its result with `throw`. Any other exception is a failure, like a server that crashes. */
+export function isAnswer(outcome: Outcome): boolean {
+  return outcome === "ok" || outcome === "throw";
+}

@@ -1,0 +1,186 @@
+// Chooses the `seq_trace` token of each forwarded message and spawn request, and starts the spans of calls.
+//
+// A call is traced only if it is sampled or its caller has sent a token. For all other signals, each method returns
+// after a few comparisons.
+
+import type { Connection } from "@isthmus/core";
+import { SIGNAL, type TokenSource } from "@isthmus/core/channel";
+import { type Atom, Pid, Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
+import { OPERATION } from "../policy/operation.ts";
+import type { BridgedCluster } from "../router/cluster.ts";
+import type { RouterContext } from "../router/context.ts";
+import type { Delivery } from "../router/delivery.ts";
+import { Call, type CallTrace } from "../router/relations/call.ts";
+import { factsOf } from "./call-signals.ts";
+import type { Outcome, Span } from "./span.ts";
+import { copyToken, KeptToken, type Label, labelToken, readLabel } from "./token.ts";
+import type { Tracer } from "./tracer.ts";
+
+/**
+ * A special label that tells the next bridge not to sample calls, because this bridge already samples them. The label
+ * is attached to an unsampled call if no label has been sent for {@link LABEL_INTERVAL_MS}. Attaching it to every call
+ * would cost more than the sampling itself.
+ */
+const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
+const LABEL_INTERVAL_MS = 1000;
+const LABEL_VALID_MS = 5000;
+const UNMONITORED_MS = 30_000;
+
+/** Records the spans of calls, and returns each caller's `seq_trace` token with the answer. */
+export class CallTracing {
+  readonly #context: () => RouterContext;
+  readonly #tracer: Tracer;
+  readonly #open = new Set<Call>();
+  /** The traced calls that have no monitor to be kept on, by their caller's cluster and the `referenceNumbers` there. */
+  readonly #unmonitored = new Map<BridgedCluster, Map<string, Call>>();
+  /**
+   * For each connection to another bridge, when we last sent a label (`#labelSentAt`) and when we last received a label
+   * (`#labelReceivedAt`).
+   */
+  readonly #labelSentAt = new WeakMap<Connection, number>();
+  readonly #labelReceivedAt = new WeakMap<Connection, number>();
+
+  constructor(context: () => RouterContext, tracer: Tracer) {
+    this.#context = context;
+    this.#tracer = tracer;
+  }
+
+  /**
+   * Returns the token for a signal that does not answer a known call.
+   * @param ref set if the signal is a call's request
+   */
+  sending(delivery: Delivery, target: Connection, ref: Reference | undefined): TokenSource {
+    const { signal, to, operation, trace } = delivery;
+    const { otherWork, isOn } = this.#tracer;
+    if (to instanceof Reference || operation === OPERATION.REPLY) this.#noteAnswer(delivery);
+    else otherWork.received(to);
+    if (signal.tokenEnd === 0 && !isOn) return undefined;
+    if (ref !== undefined) return this.#request(delivery, target, ref);
+    if (signal.tokenEnd === 0) return undefined;
+    // Drop the token from the answer to an untracked call. The caller sent no token, so it must not get a token back.
+    const isAnswer = to instanceof Reference && trace && delivery.envelope.operation === OPERATION.REPLY;
+    return isAnswer ? undefined : copyToken(delivery, target);
+  }
+
+  /** Returns the token for the answer to a call, which has just ended. */
+  answering(delivery: Delivery, target: Connection, { trace }: Call): TokenSource {
+    if (trace === undefined) return this.sending(delivery, target, undefined);
+    this.#noteAnswer(delivery);
+    // If the answer carries the caller's token, prefer that copy, because its serial has advanced.
+    const copy = trace.hasCrossed ? copyToken(delivery, target) : undefined;
+    return copy !== undefined && trace.token?.isContinuedBy(copy) ? copy : trace.token;
+  }
+
+  /** Records the span of a call whose request was not forwarded. */
+  failed(delivery: Delivery, outcome: Outcome): void {
+    if (!this.#tracer.isOn) return;
+    const label = this.#counted(delivery, readLabel(delivery.signal));
+    if (this.#isSampled(delivery, label)) this.#tracer.end(this.#start(delivery, label), outcome);
+  }
+
+  unmonitored(cluster: BridgedCluster, key: string): Call | undefined {
+    return this.#unmonitored.get(cluster)?.get(key);
+  }
+
+  /** Ends the calls that are still in flight when the bridge stops. */
+  close(): void {
+    for (const call of this.#open) call.end("noconnection");
+  }
+
+  #noteAnswer({ signal }: Delivery): void {
+    if (this.#tracer.isOn && signal.from instanceof Pid) this.#tracer.otherWork.answered(signal.from);
+  }
+
+  #request(delivery: Delivery, target: Connection, ref: Reference): TokenSource {
+    const { signal, direction, trace } = delivery;
+    const { isOn } = this.#tracer;
+    const context = this.#context();
+    const hasToken = signal.tokenEnd > 0;
+    const isDrawn = !hasToken && isOn && this.#isSampled(delivery, undefined);
+    const toBridge = isOn && direction.to.isRemote;
+    const isDue =
+      toBridge &&
+      context.clock.now() - (this.#labelSentAt.get(target) ?? -LABEL_INTERVAL_MS) >= LABEL_INTERVAL_MS;
+    if (!hasToken && !isDrawn && !isDue) return undefined;
+    const found = readLabel(signal);
+    const isNotice = found?.spanId === SAMPLED_HERE.spanId;
+    const copy = isNotice ? undefined : copyToken(delivery, target);
+    if (delivery.call === undefined && !this.#hasRoom(delivery.cluster, ref)) return copy;
+    const label = isOn ? this.#counted(delivery, found) : undefined;
+    const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
+    // Never replace a token that the application has set.
+    const mayLabel = isOn && (copy === undefined || found !== undefined) && target.signals.traceLabels;
+    const server = signal.kind === SIGNAL.SEND ? (delivery.to as Atom | Pid) : undefined;
+    const span = isSampled ? this.#start(delivery, label, server) : undefined;
+    const token = isNotice ? undefined : KeptToken.of(signal);
+    if (span !== undefined || token !== undefined)
+      this.#trace(delivery, ref, span, { token, hasCrossed: copy !== undefined && !mayLabel });
+    if (!mayLabel) return copy;
+    if (!(trace || toBridge)) return undefined;
+    const next = span ?? (label?.isDeliberate && !isNotice ? label : isDue ? SAMPLED_HERE : undefined);
+    if (next !== undefined && toBridge) this.#labelSentAt.set(target, context.clock.now());
+    return next && labelToken(delivery, next, isSampled);
+  }
+
+  /**
+   * Returns the request's trace label, or undefined if the label must be ignored. A label from an ordinary node is used
+   * only if the rule sets `trace`. A label from another bridge is always used.
+   */
+  #counted({ cluster, source, trace }: Delivery, label: Label | undefined): Label | undefined {
+    if (!cluster.isRemote) return trace ? label : undefined;
+    if (label?.isDeliberate) this.#labelReceivedAt.set(source, this.#context().clock.now());
+    return label;
+  }
+
+  #isSampled({ cluster, source }: Delivery, label: Label | undefined): boolean {
+    if (label !== undefined && this.#tracer.follows(label)) return label.isSampled;
+    if (!this.#tracer.draws()) return false;
+    const heard = cluster.isRemote ? this.#labelReceivedAt.get(source) : undefined;
+    return heard === undefined || this.#context().clock.now() - heard > LABEL_VALID_MS;
+  }
+
+  #start(delivery: Delivery, label: Label | undefined, server?: Atom | Pid): Span {
+    const { cluster, signal, since = this.#context().clock.now() } = delivery;
+    return this.#tracer.start(factsOf(delivery), { cluster, pid: signal.from as Pid }, label, since, server);
+  }
+
+  /** Whether one more call without a monitor may be traced. */
+  #hasRoom(cluster: BridgedCluster, ref: Reference): boolean {
+    const calls = this.#unmonitored.get(cluster);
+    return (
+      calls === undefined ||
+      (calls.size < this.#context().limits.maxRelations && !calls.has(referenceNumbers(ref)))
+    );
+  }
+
+  #trace(delivery: Delivery, ref: Reference, span: Span | undefined, kept: Omit<CallTrace, "end">): void {
+    const call = delivery.call ?? new Call(this.#context().clock, false);
+    const forget = delivery.call === undefined ? this.#keep(delivery.cluster, ref, call) : undefined;
+    delivery.call = call;
+    this.#open.add(call);
+    call.trace = {
+      ...kept,
+      end: (outcome, answerBytes, answerer) => {
+        this.#open.delete(call);
+        forget?.();
+        if (span !== undefined) this.#tracer.end(span, outcome, answerBytes, answerer);
+      },
+    };
+  }
+
+  /**
+   * Keeps a call without a monitor for a limited time, because the bridge cannot see when such a caller gives up.
+   * @returns a function that forgets the call
+   */
+  #keep(cluster: BridgedCluster, ref: Reference, call: Call): () => void {
+    const key = referenceNumbers(ref);
+    const calls = this.#unmonitored.get(cluster) ?? new Map<string, Call>();
+    this.#unmonitored.set(cluster, calls.set(key, call));
+    const timer = this.#context().clock.after(UNMONITORED_MS, () => void call.end("unanswered"));
+    return () => {
+      calls.delete(key);
+      timer.cancel();
+    };
+  }
+}

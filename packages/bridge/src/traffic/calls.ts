@@ -1,0 +1,148 @@
+// Follows each call from its request to its answer, and counts all other messages.
+//
+// A caller monitors its server, sends the request, and gets an answer. The request and the answer both carry the
+// monitor's reference, so both find the call on the monitor's record. The bridge needs no table of calls.
+
+import type { Connection } from "@isthmus/core";
+import { SIGNAL, type Signal, type TokenSource } from "@isthmus/core/channel";
+import { Pid, Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
+import type { Clock } from "@isthmus/wire";
+import { OPERATION } from "../policy/operation.ts";
+import type { CallObserver } from "../router/context.ts";
+import { belongsTo, type Delivery } from "../router/delivery.ts";
+import { Call, isAnswer } from "../router/relations/call.ts";
+import type { ClusterMonitor } from "../router/relations/relation.ts";
+import { stateOf } from "../router/state-of.ts";
+import { outcomeOfDown, sizeOf } from "../tracing/call-signals.ts";
+import type { CallTracing } from "../tracing/call-tracing.ts";
+import type { Outcome } from "../tracing/span.ts";
+import type { Taps } from "./tap.ts";
+import type { Traffic } from "./traffic.ts";
+
+/** Reports the signals of all routers to the traffic counters, the taps and tracing. */
+export class Calls implements CallObserver {
+  readonly #clock: Clock;
+  readonly #taps: Taps;
+  readonly #tracing: CallTracing;
+
+  constructor(clock: Clock, taps: Taps, tracing: CallTracing) {
+    this.#clock = clock;
+    this.#taps = taps;
+    this.#tracing = tracing;
+  }
+
+  sending(delivery: Delivery, target: Connection): TokenSource {
+    const { cluster, signal } = delivery;
+    const answered = this.#answered(delivery, target);
+    if (answered === undefined) {
+      const ref = requestOf(delivery);
+      if (ref !== undefined) delivery.call = this.#start(delivery, ref);
+      const token = this.#tracing.sending(delivery, target, ref);
+      this.#count(delivery);
+      return token;
+    }
+    const answerer = answered.trace && signal.from instanceof Pid ? { cluster, pid: signal.from } : undefined;
+    const ms = answered.end("ok", sizeOf(signal), answerer);
+    if (answered.traffic === undefined) this.#count(delivery);
+    else if (this.#taps.size > 0) this.#taps.see(answered.traffic, delivery, ms, false);
+    return this.#tracing.answering(delivery, target, answered);
+  }
+
+  failed(delivery: Delivery, outcome: Outcome): void {
+    const { signal, isRpc, route, traffic, call } = delivery;
+    if (call !== undefined) {
+      call.end(outcome);
+      return;
+    }
+    const ref = requestOf(delivery);
+    if (ref !== undefined) this.#tracing.failed(delivery, outcome);
+    // A call to an unreachable server fails with its monitor, before its request arrives.
+    const isCall = isRpc ? ref !== undefined : signal.kind === SIGNAL.MONITOR;
+    if (outcome !== "noconnection" || !isCall || traffic === undefined) return;
+    callsOf(delivery).failures++;
+    const node = route?.node && route.calls.nodes.get(route.node);
+    if (node !== undefined) node.failures++;
+  }
+
+  down(monitor: ClusterMonitor, signal: Signal, isMissing: boolean): void {
+    const { call, direction, source, target, watcher, to, route } = monitor;
+    const isSpawn = call?.isSpawn === true;
+    const outcome = call?.isOpen === true ? outcomeOfDown(signal, isSpawn) : "exit";
+    const ms = isSpawn
+      ? call.end(outcome, sizeOf(signal), { cluster: direction.to, pid: to as Pid })
+      : call?.end(outcome);
+    if (this.#taps.size === 0 || (ms === undefined && !isMissing)) return;
+    const isToMirror = source.localName !== direction.from.self.text;
+    const traffic = call?.traffic ?? route?.calls ?? direction.traffic[isToMirror ? "mirror" : "pid"];
+    const operation = isAnswer(outcome) ? OPERATION.REPLY : -1;
+    this.#taps.see(
+      traffic,
+      { source: target, signal, node: source.peer, operation, to: watcher },
+      ms,
+      isSpawn,
+    );
+  }
+
+  /** Starts a call, unless its caller has no monitor or is still waiting for another answer with the same reference. */
+  #start(delivery: Delivery, ref: Reference): Call | undefined {
+    const { source, signal, route } = delivery;
+    const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;
+    const monitor = isSpawn ? undefined : stateOf(source).relations.held.get(referenceNumbers(ref));
+    if (!isSpawn && (monitor === undefined || monitor.call?.isOpen === true)) return undefined;
+    // Only routes and rules keep statistics for each node.
+    const call = new Call(
+      this.#clock,
+      isSpawn,
+      callsOf(delivery),
+      route?.node && route.calls.started(route.node),
+    );
+    if (monitor !== undefined) monitor.call = call;
+    return call;
+  }
+
+  /** Finds the call in flight that a message answers. */
+  #answered(delivery: Delivery, target: Connection): Call | undefined {
+    const { signal, direction, to, operation, isGroupMessage } = delivery;
+    // With full trust, messages are not classified, so `operation` is negative and any message may be an answer.
+    const mayAnswer =
+      to instanceof Reference || (to instanceof Pid && (operation === OPERATION.REPLY || operation < 0));
+    const tag = mayAnswer && !isGroupMessage ? delivery.envelope.answer : undefined;
+    if (tag === undefined) return undefined;
+    const key = referenceNumbers(tag === signal.to ? (to as Reference) : direction.translator.reference(tag));
+    const { node, mirrors } = direction.to;
+    const callAt = (connection: Connection | undefined): Call | undefined =>
+      connection && stateOf(connection).relations.held.get(key)?.call;
+    // With mirrors, the answer may use another of the caller's connections than the monitor did.
+    let call = callAt(target) ?? callAt(node.connection(target.peer));
+    if (call === undefined)
+      for (const mirror of mirrors.values()) call ??= callAt(mirror.connection(target.peer));
+    call ??= this.#tracing.unmonitored(direction.to, key);
+    return call?.isOpen === true ? call : undefined;
+  }
+
+  #count(delivery: Delivery): void {
+    const traffic = delivery.traffic!;
+    traffic.messages++;
+    traffic.bytes += sizeOf(delivery.signal);
+    if (this.#taps.size > 0) this.#taps.see(callsOf(delivery), delivery, undefined, delivery.isRpc);
+  }
+}
+
+/** The reference that the answer to a call of `gen` or `erpc` will carry. Undefined for any other signal. */
+function requestOf(delivery: Delivery): Reference | undefined {
+  const { source, signal, to, operation, isGroupMessage } = delivery;
+  // These checks spare most messages the reading of their envelope.
+  if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
+    return undefined;
+  if (to instanceof Reference || isGroupMessage || !belongsTo<Pid>(source, signal.from)) return undefined;
+  const { operation: kind, request } = delivery.envelope;
+  return (kind === OPERATION.CALL || kind === OPERATION.SYSTEM) && belongsTo(source, request)
+    ? request
+    : undefined;
+}
+
+/** The counters for the duration or failure of a call. */
+function callsOf(delivery: Delivery): Traffic {
+  return delivery.route?.calls ?? delivery.traffic!;
+}
