@@ -3,6 +3,7 @@ import { targetOf } from "@isthmus/core/channel";
 import type { Reference } from "@isthmus/etf";
 import { referenceNumbers, type TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
+import { BusyMap } from "./busy-map.ts";
 import { Barriers } from "./flow/barriers.ts";
 import { FlowControl } from "./flow/flow-control.ts";
 import { Unconfirmed } from "./flow/unconfirmed.ts";
@@ -30,7 +31,7 @@ export class ConnectionState {
   readonly budget: NameBudget;
   readonly relations = new RelationTable<Relation>();
   /** Requests to run a function on this node that have no reply yet. */
-  readonly spawns = new Map<string, PendingSpawn>();
+  readonly spawns = new BusyMap<string, PendingSpawn>();
   readonly missing: MissingProcesses;
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
   readonly unlinking = new Map<string, number | bigint>();

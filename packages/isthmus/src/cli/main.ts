@@ -74,7 +74,13 @@ export async function main(args: readonly string[]): Promise<number> {
     .addArgument(config)
     .addOption(logLevel())
     .addOption(logFormat())
-    .action(runs(async () => (await import("./commands/run.ts")).run));
+    .action(
+      runs(async () => {
+        // Loading the bridge's code would already make the young generation grow.
+        (await import("./heap-growth.ts")).limitYoungGeneration();
+        return (await import("./commands/run.ts")).run;
+      }),
+    );
   program
     .command("check")
     .description("validate an isthmus.yaml or form.yaml, and summarize the configuration")

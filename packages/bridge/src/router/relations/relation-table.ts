@@ -1,9 +1,10 @@
 import { type Atom, Pid } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
+import { BusyMap } from "../busy-map.ts";
 
 /** The relations of each process. Pids that differ only in their serial or creation share an entry. */
 class ByProcess<Relation> {
-  readonly #sets = new Map<number | Atom, Set<Relation>>();
+  readonly #sets = new BusyMap<number | Atom, Set<Relation>>();
 
   add(process: Pid | Atom, relation: Relation): void {
     const key = process instanceof Pid ? process.id : process;
@@ -21,18 +22,18 @@ class ByProcess<Relation> {
   /** The relations of one process, or of all. The result is a copy, so the caller may end them. */
   of(process?: Pid): Relation[] {
     if (process !== undefined) return [...(this.#sets.get(process.id) ?? [])];
-    return [...this.#sets.values()].flatMap((set) => [...set]);
+    return this.#sets.values().flatMap((set) => [...set]);
   }
 }
 
 /** The links and monitors in which the processes of one connection's node take part. Only `Relation` changes it. */
 export class RelationTable<Relation> {
   /** The requests of this node's processes that wait in a queue, so that a demonitor or unlink can cancel them. */
-  readonly queued = new Map<string, Relation>();
+  readonly queued = new BusyMap<string, Relation>();
   /** The relations in force that this node's processes have made, by the `referenceNumbers` or `linkKey` on this node. */
-  readonly held = new Map<string, Relation>();
+  readonly held = new BusyMap<string, Relation>();
   /** The relations in force that processes of other clusters have made with this node's processes. */
-  readonly watched = new Map<string, Relation>();
+  readonly watched = new BusyMap<string, Relation>();
   /** These two find a relation in every state until it has ended. */
   readonly byOwner = new ByProcess<Relation>();
   readonly byTarget = new ByProcess<Relation>();

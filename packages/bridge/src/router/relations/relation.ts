@@ -10,6 +10,7 @@
 import type { Connection } from "@isthmus/core";
 import { Atom, type Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
+import type { BusyMap } from "../busy-map.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Reason } from "../reasons.ts";
 import { stateOf } from "../state-of.ts";
@@ -239,7 +240,7 @@ export class Relation implements NearSide, FarSide {
   }
 
   /** A node may reuse a key, in which case the earlier relation gives way. */
-  #record(map: Map<string, Relation>, key: string, isOn: boolean): void {
+  #record(map: BusyMap<string, Relation>, key: string, isOn: boolean): void {
     if (isOn) {
       if (map.get(key) !== this) map.get(key)?.apply("remove");
       map.set(key, this);

@@ -8,6 +8,7 @@ import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
+import { BusyMap } from "../busy-map.ts";
 
 /**
  * How many ended monitors are remembered, and for how long. They are remembered because the call's request may still
@@ -31,7 +32,7 @@ interface Binding<To> {
 /** The bindings of the callers of one exported name or pattern. */
 export class Bindings<To extends { readonly as: Atom }> {
   readonly #clock: Clock;
-  readonly #held = new Map<string, Binding<To>>();
+  readonly #held = new BusyMap<string, Binding<To>>();
   readonly #ended = new Map<string, Binding<To>>();
 
   constructor(clock: Clock) {

@@ -1,6 +1,6 @@
 import { loadConfig } from "../../config/config.ts";
 import { type Daemon, startDaemon } from "../../daemon.ts";
-import { limitYoungGeneration, raiseHeapGrowth } from "../heap-growth.ts";
+import { raiseHeapGrowth } from "../heap-growth.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
 import { shareLookups } from "../share-lookups.ts";
 import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
@@ -10,7 +10,6 @@ import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
  * @throws IsthmusError if the configuration is invalid, or the bridge cannot start
  */
 export async function run(file: string, options: LogChoice): Promise<number> {
-  limitYoungGeneration();
   const config = await loadConfig(file);
   const logger = serviceLogger(options, config.log);
   let daemon: Daemon | undefined;
