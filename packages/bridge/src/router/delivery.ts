@@ -48,7 +48,7 @@ export class Delivery {
   /** Whether the signal is a request to run a function (see `targets/forwarded-rpc.ts`). */
   isRpc = false;
   /** The function that such a request asks for. The authorize step replaces it with the one in the copy. */
-  called: FunctionCall | undefined;
+  calledFunction: FunctionCall | undefined;
   /** Set for a message to the workers of a Phoenix.PubSub. */
   broadcast: BroadcastState | undefined;
 
@@ -104,7 +104,7 @@ export class Delivery {
     this.partial = undefined;
     this.hasFailed = false;
     this.operation = -1;
-    this.called = undefined;
+    this.calledFunction = undefined;
     this.call = undefined;
     this.knownEnvelope = undefined;
     this.systemName = undefined;
@@ -169,7 +169,7 @@ export class Delivery {
 
   /** The fields for the audit log. */
   describe(): AuditRecord {
-    const { cluster, source, signal, to, operation, node, called, systemName } = this;
+    const { cluster, source, signal, to, operation, node, calledFunction, systemName } = this;
     const process = systemName === undefined ? "a process" : `OTP's process ${systemName.text}`;
     return {
       cluster: cluster.id,
@@ -177,7 +177,9 @@ export class Delivery {
       node: source.peer.text,
       ...(source.localName === cluster.self.text ? {} : { mirror: source.localName }),
       operation: OPERATIONS[operation] ?? signalName(signal.kind),
-      target: called?.mfa ?? (to instanceof Atom ? to.text : `${process} of ${(node ?? cluster.self).text}`),
+      target:
+        calledFunction?.mfa ??
+        (to instanceof Atom ? to.text : `${process} of ${(node ?? cluster.self).text}`),
     };
   }
 }

@@ -16,7 +16,7 @@ export interface Envelope {
   readonly operation: number;
   /** For a request, the reference of the caller's monitor. */
   readonly request?: Reference | undefined;
-  /** For a message that may be an answer, the same reference as the answering node knows it. */
+  /** For a possible answer, the reference of the caller's monitor, as the answering node sees it. */
   readonly answer?: Reference | undefined;
 }
 
@@ -43,10 +43,12 @@ export function readEnvelope(signal: Signal): Envelope {
   }
   if (kind !== SIGNAL.SEND) return PLAIN;
   const alias = to instanceof Reference ? to : undefined;
-  const envelope = readTuple(signal, head, (reader, size) =>
-    size === 2 ? readPair(reader, alias) : readRequest(reader, size),
-  );
-  return envelope ?? (alias === undefined ? PLAIN : { operation: OPERATION.INFO, answer: alias });
+  const envelope =
+    readTuple(signal, head, (reader, size) =>
+      size === 2 ? readPair(reader, alias) : readRequest(reader, size),
+    ) ?? PLAIN;
+  // Any message to an alias may be an answer, whatever its shape.
+  return alias === undefined || envelope.answer !== undefined ? envelope : { ...envelope, answer: alias };
 }
 
 /** Reads `{'$gen_cast', Request}` or `{Tag, Answer}`. */

@@ -147,7 +147,7 @@ export class FailedSignals {
     }
     const ref = kind === SIGNAL.MONITOR && !(to instanceof Reference) ? referenceIn(signal) : undefined;
     if (ref === undefined && !(kind === SIGNAL.LINK && to instanceof Pid)) return;
-    if (ref !== undefined && reason === NOPROC) stateOf(source).missing.add(ref);
+    if (ref !== undefined && reason === NOPROC) stateOf(source).missing.add(ref, to as Pid | Atom);
     this.#refuse(delivery, ref, reason, delivery.relation);
   }
 

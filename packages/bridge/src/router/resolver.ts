@@ -97,12 +97,8 @@ export class Resolver {
       // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for
       // `orders`.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
-        failed.log(
-          delivery,
-          "a registered name at another site must not have the form name@node@host",
-          "a name on one node of another site",
-        );
-        failed.answer(delivery, NOPROC);
+        const reason = "a registered name at another site must not have the form name@node@host";
+        failed.deny(delivery, reason, "a name on one node of another site");
         return "done";
       }
       delivery.route = route;
@@ -147,7 +143,7 @@ export class Resolver {
     const { kind, missingBytes } = delivery.signal;
     if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
       return kind === SIGNAL.MONITOR ? "done" : "ours";
-    delivery.called = peekCall(delivery.signal);
+    delivery.calledFunction = peekCall(delivery.signal);
     if (this.#rpc.resolve(delivery))
       return delivery.node !== undefined || this.#rpc.choose(delivery) ? "found" : "done";
     if (missingBytes > 0) return "ours";

@@ -40,8 +40,8 @@ export function recordedSignal({
   signal,
   to,
   node,
-  called,
-}: Pick<Delivery, "signal" | "to" | "node" | "called">): RecordedSignal | undefined {
+  calledFunction,
+}: Pick<Delivery, "signal" | "to" | "node" | "calledFunction">): RecordedSignal | undefined {
   const { kind } = signal;
   if (kind !== SIGNAL.SEND && kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.EXIT2) return undefined;
   const body = decoded(signal);
@@ -61,7 +61,8 @@ export function recordedSignal({
     bytes: signal.bodyEnd - signal.bodyStart,
   });
   const isSpawn = kind === SIGNAL.SPAWN_REQUEST;
-  const call = called ?? (isSpawn || (kind === SIGNAL.SEND && to === REX) ? peekCall(signal) : undefined);
+  const call =
+    calledFunction ?? (isSpawn || (kind === SIGNAL.SEND && to === REX) ? peekCall(signal) : undefined);
   if (call?.operation === OPERATION.SPAWN || (isSpawn && call === undefined))
     return line(
       "spawn",

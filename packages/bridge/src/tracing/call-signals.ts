@@ -22,7 +22,7 @@ export function factsOf(delivery: Delivery): CallFacts {
   const { cluster, source, signal, resolved, node, operation, route } = delivery;
   // A via name has already been resolved to a pid, so take the name from the route.
   const to = route?.name ?? delivery.to;
-  const mfa = delivery.called?.mfa;
+  const mfa = delivery.calledFunction?.mfa;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
   // A pid tells us the receiver's node. For a name or function at another site, the node stays unknown, because the
   // other site's bridge chooses it.

@@ -53,8 +53,8 @@ export class CallTracing {
   sending(delivery: Delivery, target: Connection, ref: Reference | undefined): TokenSource {
     const { signal, to, operation, trace } = delivery;
     const { otherWork, isOn } = this.#tracer;
-    if (to instanceof Reference || operation === OPERATION.REPLY) this.#noteAnswer(delivery);
-    else otherWork.received(to);
+    if (!(to instanceof Reference || operation === OPERATION.REPLY)) otherWork.received(to);
+    else if (isOn && signal.from instanceof Pid) otherWork.answered(signal.from);
     if (signal.tokenEnd === 0 && !isOn) return undefined;
     if (ref !== undefined) return this.#request(delivery, target, ref);
     if (signal.tokenEnd === 0) return undefined;
@@ -63,10 +63,9 @@ export class CallTracing {
     return isAnswer ? undefined : copyToken(delivery, target);
   }
 
-  /** Returns the token for the answer to a call, which has just ended. */
+  /** Returns the token for the answer to a known call. */
   answering(delivery: Delivery, target: Connection, { trace }: Call): TokenSource {
     if (trace === undefined) return this.sending(delivery, target, undefined);
-    this.#noteAnswer(delivery);
     // If the answer carries the caller's token, prefer that copy, because its serial has advanced.
     const copy = trace.hasCrossed ? copyToken(delivery, target) : undefined;
     return copy !== undefined && trace.token?.isContinuedBy(copy) ? copy : trace.token;
@@ -86,10 +85,6 @@ export class CallTracing {
   /** Ends the calls that are still in flight when the bridge stops. */
   close(): void {
     for (const call of this.#open) call.end("noconnection");
-  }
-
-  #noteAnswer({ signal }: Delivery): void {
-    if (this.#tracer.isOn && signal.from instanceof Pid) this.#tracer.otherWork.answered(signal.from);
   }
 
   #request(delivery: Delivery, target: Connection, ref: Reference): TokenSource {
@@ -165,6 +160,8 @@ export class CallTracing {
         this.#open.delete(call);
         forget?.();
         if (span !== undefined) this.#tracer.end(span, outcome, answerBytes, answerer);
+        // This comes last, because the end of the span asks whether the process has answered any other call.
+        if (answerer !== undefined && !call.isSpawn) this.#tracer.otherWork.answered(answerer.pid);
       },
     };
   }

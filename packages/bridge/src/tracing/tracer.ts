@@ -17,7 +17,7 @@ import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
 import { DEFAULT_SAMPLE, type TracingOptions } from "../plan/tracing-options.ts";
-import type { Sender } from "../router/relations/call.ts";
+import type { ClusterProcess } from "../router/relations/call.ts";
 import { OtherWork, type Receiver } from "./other-work.ts";
 import { type ExportStatus, OtlpExporter } from "./otlp.ts";
 import { MAX_PARTS, type SlowCall, Slowest } from "./slowest.ts";
@@ -35,7 +35,7 @@ export interface TracingStatus extends ExportStatus {
 /** A call that carries the label of an open span, and so may turn out to be that span's child. */
 interface PossibleChild {
   readonly span: Span;
-  readonly sender: Sender;
+  readonly sender: ClusterProcess;
   /** Whether the caller received its most recent token directly from the bridge. */
   readonly isDirect: boolean;
   /** Whether the possible parent's server has received no other message since the parent call began. */
@@ -123,7 +123,13 @@ export class Tracer {
    * @param since when the request arrived
    * @param to the receiver, if the request is delivered to a server
    */
-  start(call: CallFacts, sender: Sender, label: Label | undefined, since: number, to?: Atom | Pid): Span {
+  start(
+    call: CallFacts,
+    sender: ClusterProcess,
+    label: Label | undefined,
+    since: number,
+    to?: Atom | Pid,
+  ): Span {
     const hasParent = label?.isDeliberate === true;
     const mayWait = label !== undefined && !hasParent && this.#undecided.size < MAX_UNDECIDED;
     const cause = mayWait ? this.#open.get(label.spanId) : undefined;
@@ -164,7 +170,7 @@ export class Tracer {
    * Ends a span, and decides which of its possible children really are its children.
    * @param answerer the process that answered the call, if any
    */
-  end(span: Span, outcome: Outcome, answerBytes = 0, answerer?: Sender): void {
+  end(span: Span, outcome: Outcome, answerBytes = 0, answerer?: ClusterProcess): void {
     span.outcome = outcome;
     // The duration of an unanswered call is unknown, because the bridge cannot see when a caller without a monitor
     // gives up.

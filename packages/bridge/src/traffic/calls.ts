@@ -1,7 +1,7 @@
 // Follows each call from its request to its answer, and counts all other messages.
 //
 // A caller monitors its server, sends the request, and gets an answer. The request and the answer both carry the
-// monitor's reference, so both find the call on the monitor's record. The bridge needs no table of calls.
+// monitor's reference, so both find the call on the monitor's record.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, type TokenSource } from "@isthmus/core/channel";
@@ -12,7 +12,7 @@ import { OPERATION } from "../policy/operation.ts";
 import type { CallObserver } from "../router/context.ts";
 import { belongsTo, type Delivery } from "../router/delivery.ts";
 import { Call, isAnswer } from "../router/relations/call.ts";
-import type { ClusterMonitor } from "../router/relations/relation.ts";
+import type { ClusterMonitor, Relation } from "../router/relations/relation.ts";
 import { stateOf } from "../router/state-of.ts";
 import { outcomeOfDown, sizeOf } from "../tracing/call-signals.ts";
 import type { CallTracing } from "../tracing/call-tracing.ts";
@@ -42,21 +42,19 @@ export class Calls implements CallObserver {
       this.#count(delivery);
       return token;
     }
+    const token = this.#tracing.answering(delivery, target, answered);
     const answerer = answered.trace && signal.from instanceof Pid ? { cluster, pid: signal.from } : undefined;
     const ms = answered.end("ok", sizeOf(signal), answerer);
     if (answered.traffic === undefined) this.#count(delivery);
     else if (this.#taps.size > 0) this.#taps.see(answered.traffic, delivery, ms, false);
-    return this.#tracing.answering(delivery, target, answered);
+    return token;
   }
 
   failed(delivery: Delivery, outcome: Outcome): void {
     const { signal, isRpc, route, traffic, call } = delivery;
-    if (call !== undefined) {
-      call.end(outcome);
-      return;
-    }
+    call?.end(outcome);
     const ref = requestOf(delivery);
-    if (ref !== undefined) this.#tracing.failed(delivery, outcome);
+    if (ref !== undefined && call?.trace === undefined) this.#tracing.failed(delivery, outcome);
     // A call to an unreachable server fails with its monitor, before its request arrives.
     const isCall = isRpc ? ref !== undefined : signal.kind === SIGNAL.MONITOR;
     if (outcome !== "noconnection" || !isCall || traffic === undefined) return;
@@ -88,7 +86,7 @@ export class Calls implements CallObserver {
   #start(delivery: Delivery, ref: Reference): Call | undefined {
     const { source, signal, route } = delivery;
     const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;
-    const monitor = isSpawn ? undefined : stateOf(source).relations.held.get(referenceNumbers(ref));
+    const monitor = isSpawn ? undefined : monitorAt(source, referenceNumbers(ref));
     if (!isSpawn && (monitor === undefined || monitor.call?.isOpen === true)) return undefined;
     // Only routes and rules keep statistics for each node.
     const call = new Call(
@@ -111,14 +109,11 @@ export class Calls implements CallObserver {
     if (tag === undefined) return undefined;
     const key = referenceNumbers(tag === signal.to ? (to as Reference) : direction.translator.reference(tag));
     const { node, mirrors } = direction.to;
-    const callAt = (connection: Connection | undefined): Call | undefined =>
-      connection && stateOf(connection).relations.held.get(key)?.call;
     // With mirrors, the answer may use another of the caller's connections than the monitor did.
-    let call = callAt(target) ?? callAt(node.connection(target.peer));
-    if (call === undefined)
-      for (const mirror of mirrors.values()) call ??= callAt(mirror.connection(target.peer));
-    call ??= this.#tracing.unmonitored(direction.to, key);
-    return call?.isOpen === true ? call : undefined;
+    let monitor = monitorAt(target, key) ?? monitorAt(node.connection(target.peer), key);
+    if (monitor === undefined && delivery.envelope.operation === OPERATION.REPLY)
+      for (const mirror of mirrors.values()) monitor ??= monitorAt(mirror.connection(target.peer), key);
+    return monitor?.call?.isOpen === true ? monitor.call : this.#tracing.unmonitored(direction.to, key);
   }
 
   #count(delivery: Delivery): void {
@@ -132,7 +127,7 @@ export class Calls implements CallObserver {
 /** The reference that the answer to a call of `gen` or `erpc` will carry. Undefined for any other signal. */
 function requestOf(delivery: Delivery): Reference | undefined {
   const { source, signal, to, operation, isGroupMessage } = delivery;
-  // These checks spare most messages the reading of their envelope.
+  // Check the operation first, so that most messages are never parsed.
   if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
     return undefined;
   if (to instanceof Reference || isGroupMessage || !belongsTo<Pid>(source, signal.from)) return undefined;
@@ -140,6 +135,10 @@ function requestOf(delivery: Delivery): Reference | undefined {
   return (kind === OPERATION.CALL || kind === OPERATION.SYSTEM) && belongsTo(source, request)
     ? request
     : undefined;
+}
+
+function monitorAt(connection: Connection | undefined, key: string): Relation | undefined {
+  return connection && stateOf(connection).relations.held.get(key);
 }
 
 /** The counters for the duration or failure of a call. */

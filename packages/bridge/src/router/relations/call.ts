@@ -7,7 +7,7 @@ import type { BridgedCluster } from "../cluster.ts";
 import type { CopiedTerm } from "../copied-term.ts";
 
 /** A process and its cluster. The pid alone is not enough, because the same pid can exist in two clusters. */
-export interface Sender {
+export interface ClusterProcess {
   readonly cluster: BridgedCluster;
   readonly pid: Pid;
 }
@@ -17,7 +17,7 @@ export interface CallTrace {
   /** The caller's own token. `hasCrossed` says whether it was forwarded to the receiver. */
   readonly token: (BodySource & { isContinuedBy(copy: CopiedTerm): boolean }) | undefined;
   readonly hasCrossed: boolean;
-  end(outcome: Outcome, answerBytes: number, answerer: Sender | undefined): void;
+  end(outcome: Outcome, answerBytes: number, answerer: ClusterProcess | undefined): void;
 }
 
 /**
@@ -25,7 +25,7 @@ export interface CallTrace {
  * also ends the call. A function's call stays with its spawn request until the spawn reply creates that monitor.
  */
 export class Call {
-  /** The counters that it counts towards. Undefined if the caller has no monitor, because we cannot see such a caller give up. */
+  /** The counters for this call. Undefined if the caller has no monitor, because we cannot see such a caller give up. */
   readonly traffic: Traffic | undefined;
   /** Whether this is an `erpc` call, whose result arrives as the exit reason of a process. */
   readonly isSpawn: boolean;
@@ -45,7 +45,7 @@ export class Call {
   }
 
   /** Counts the call and ends its span, unless it has ended already. @returns its duration in milliseconds */
-  end(outcome: Outcome, answerBytes = 0, answerer?: Sender): number | undefined {
+  end(outcome: Outcome, answerBytes = 0, answerer?: ClusterProcess): number | undefined {
     if (!this.isOpen) return undefined;
     this.isOpen = false;
     const ms = this.#clock.now() - this.#since;

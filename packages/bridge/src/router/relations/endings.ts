@@ -63,7 +63,7 @@ export function loseRelations(context: RouterContext, connection: Connection): v
   const { relations } = stateOf(connection);
   // This also cancels queued calls to `rex`. Another site's bridge would monitor `rex` for them, and never be told to stop.
   for (const request of relations.queued.values()) if (request.isMonitor) request.apply("remove");
-  // The end of a relation that is lost or ending already has its place in a queue.
+  // Skip the relations whose DOWN or exit signal is already queued.
   const inForce = relations.all().filter(({ state }) => state === "active" || state === "spawning");
   for (const relation of inForce) relation.apply("disconnect");
   const otherEnd = (relation: Relation) => {

@@ -41,12 +41,15 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
   // later drops between the same two processes.
   if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
   pending?.add(pair);
-  const end = (relation: Relation, ofSender: Connection): void => {
+  const end = (relation: Relation, ofSender: Connection, isInTurn: boolean): void => {
     // The sender may have exited since it sent the message. Its own reason would then hide the loss.
     if (relation.exit?.from === ofSender) relation.exit.loss ??= reason;
+    // The end of a lost relation waits behind the sender's last messages. It may move forward in that queue, but never back.
+    else if (isInTurn && relation.state === "lost" && ofSender.closeReason !== undefined)
+      breakRelation(context, relation, reason, "end");
     else breakRelation(context, relation, reason, "drop");
   };
-  const endRelations = (): void => {
+  const endRelations = (isInTurn: boolean): void => {
     const receiving = connectionsOf(direction.to, node);
     // If the node is down there is nothing to end. Returning early keeps a flood of dropped messages cheap.
     if (receiving.length === 0) return;
@@ -57,7 +60,7 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
     const sending = [...new Set([source, ...open])];
     for (const one of sending.flatMap((connection) => stateOf(connection).relations.byOwner.of(sender)))
       if (receiving.includes(one.target) && mayBe(one.watcher, sender) && mayBe(one.to, receiver))
-        end(one, one.source);
+        end(one, one.source, isInTurn);
     // If neither process is known by its pid, a monitor of a name stays. Ending all of those would fail every call
     // between the two nodes.
     const watching =
@@ -66,17 +69,17 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
         : sending.flatMap((connection) => stateOf(connection).relations.byTarget.of(sender));
     for (const one of watching) {
       const isBetween = sending.includes(one.target) && receiving.includes(one.source);
-      if (isBetween && mayBe(one.to, sender) && mayBe(one.watcher, receiver)) end(one, one.target);
+      if (isBetween && mayBe(one.to, sender) && mayBe(one.watcher, receiver)) end(one, one.target, isInTurn);
     }
   };
   const step = (): boolean => {
     pending?.delete(pair);
-    endRelations();
+    endRelations(true);
     return true;
   };
   // End the relations twice: now, and again when the queued task runs. The second pass covers relations that are still
   // in the queue. The first pass cannot wait, because an answer from the receiver might overtake it.
-  if (!direction.queues.post(node, { source, sender, bytes: 0, step })) endRelations();
+  if (!direction.queues.post(node, { source, sender, bytes: 0, step })) endRelations(false);
 }
 
 function receiverOf(delivery: Delivery): End {

@@ -1,4 +1,5 @@
-import type { Reference } from "@isthmus/etf";
+import type { Signal } from "@isthmus/core/channel";
+import { type Atom, equals, type Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import type { Envelope } from "../envelope.ts";
@@ -19,27 +20,30 @@ const MAX_REMEMBERED = 10_000;
  */
 export class MissingProcesses {
   readonly #clock: Clock;
-  readonly #monitors = new Set<string>();
+  /** The address that each monitor was for, by the `referenceNumbers` of its reference. */
+  readonly #monitors = new Map<string, Pid | Atom>();
   #lastAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(monitor: Reference): void {
+  add(monitor: Reference, address: Pid | Atom): void {
     const monitors = this.#monitors;
     // Evict the older half at once, which is cheaper than evicting one at a time.
     if (monitors.size >= MAX_REMEMBERED)
-      for (const key of [...monitors].slice(0, MAX_REMEMBERED / 2)) monitors.delete(key);
-    monitors.add(referenceNumbers(monitor));
+      for (const key of [...monitors.keys()].slice(0, MAX_REMEMBERED / 2)) monitors.delete(key);
+    monitors.set(referenceNumbers(monitor), address);
     this.#lastAt = this.#clock.now();
   }
 
   /** Whether a message is the request of a call that has already ended with `noproc`. */
-  includes(message: { readonly envelope: Envelope }): boolean {
+  includes(message: { readonly signal: Signal; readonly envelope: Envelope }): boolean {
     if (this.#monitors.size === 0) return false;
     if (this.#clock.now() - this.#lastAt > REMEMBER_MS) this.#monitors.clear();
     const monitor = message.envelope.request;
-    return monitor !== undefined && this.#monitors.has(referenceNumbers(monitor));
+    const address = monitor && this.#monitors.get(referenceNumbers(monitor));
+    // A message to any other process only mentions the monitor.
+    return address !== undefined && equals(address, message.signal.to!);
   }
 }

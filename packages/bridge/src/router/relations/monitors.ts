@@ -62,7 +62,7 @@ export class ClusterMonitors {
       if (isMissing) {
         monitor.direction.from.counters.undeliverable++;
         monitor.route?.missing(target);
-        stateOf(monitor.source).missing.add(monitor.ref);
+        stateOf(monitor.source).missing.add(monitor.ref, monitor.address);
       }
     }
     forwardExit(context, relation, target, signal);

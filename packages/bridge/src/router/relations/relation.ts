@@ -60,7 +60,7 @@ const TRANSITIONS: Readonly<Record<State, Partial<Record<Event, State>>>> = {
   orphaned: { forward: "active", remove: "ended" },
   spawning: { reply: "active", break: "ending", end: "ending", remove: "ended" },
   active: { disconnect: "lost", drop: "ending", break: "ending", end: "ending", remove: "ended" },
-  // Its end already has a place in a queue. A later place could be behind an answer that waits for it (`earlierDowns`).
+  // Its DOWN is already queued. Queueing it again could put it behind an answer that is waiting for it (`earlierDowns`).
   lost: { end: "ending", remove: "ended" },
   ending: { written: "ended" },
   ended: {},

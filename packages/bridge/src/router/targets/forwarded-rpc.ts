@@ -81,7 +81,7 @@ export class ForwardedRpc {
    */
   choose(delivery: Delivery): boolean {
     const { cluster, failed, routes } = this.#parts;
-    const call = delivery.called;
+    const call = delivery.calledFunction;
     const route = call && routes.pickFunction(delivery.source, delivery.signal.from as Pid, call);
     if (call === undefined || route === undefined) return this.deny(delivery);
     delivery.route = route;
@@ -100,7 +100,7 @@ export class ForwardedRpc {
     delivery.trace = policy.trusted;
     if (mirrored !== undefined && policy.trusted && signal.kind === SIGNAL.SPAWN_REQUEST) return true;
     const call = readCall(delivery);
-    delivery.called = call;
+    delivery.calledFunction = call;
     const decision =
       call && policy.rpc(call.mfa, source.peer.text, delivery.receiverNode.text, call.operation);
     if (call === undefined || decision === undefined) return this.deny(delivery);
@@ -116,7 +116,7 @@ export class ForwardedRpc {
   /** Denies a request, and lets our own node answer that the function does not exist. */
   deny(delivery: Delivery): false {
     const { context, cluster } = this.#parts;
-    const { source, signal, called: call } = delivery;
+    const { source, signal, calledFunction: call } = delivery;
     const { kind, module, function: name, arity } = signal;
     const isSpawn = kind === SIGNAL.SPAWN_REQUEST;
     const target = call?.mfa ?? (isSpawn ? `${module?.text}:${name?.text}/${arity}` : undefined);
@@ -285,7 +285,7 @@ export class ForwardedRpc {
     const { context, monitors } = this.#parts;
     const { source, signal, direction, body, mirrored } = delivery;
     delivery.to = mirrored?.names?.of(REX) ?? REX;
-    const { leaderAt } = required(delivery.called, "the function of an allowed call");
+    const { leaderAt } = required(delivery.calledFunction, "the function of an allowed call");
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);
