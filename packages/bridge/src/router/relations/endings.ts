@@ -115,8 +115,13 @@ function fire(
   const sender = to instanceof Pid ? translator.pid(to) : translator.unknownSender(target);
   // Another process may take over a name, and its answers must not overtake the DOWN either.
   const isName = !(other instanceof Pid);
+  const { frames } = connection.signals;
+  const queuedBefore = frames.newest;
   connection.signals.down(other, own as Pid, ref!, reason, sender, hasExited && !isName);
-  if (isName) markForAllMirrors(cluster, connection);
+  if (!isName) return;
+  // A DOWN that waits behind a large message holds back only the signals of its own node, and the name may move to another.
+  if (frames.newest !== queuedBefore) frames.flush();
+  markForAllMirrors(cluster, connection);
 }
 
 /** Decodes the reason of a DOWN or exit signal if it is small enough to be one that a BEAM or a bridge generates. */
