@@ -190,3 +190,15 @@ it("dials a node that it has seen in a pid a second time, because discovery may 
   await router.dialUnknown(atom("billing9@billing"));
   expect(dial.mock.calls.filter(([node]) => node.text === "billing9@billing")).toHaveLength(2);
 });
+
+it("a message that only mentions a monitor which was told noproc is delivered", async () => {
+  await using two = await startTwoClusters();
+  const [{ near, far, farHere }, dead] = [await pair(two), await pair(two)];
+  dead.far.exit();
+  const ref = await new Promise<Term>((resolve) => {
+    const made = near.monitor(dead.farHere, { onDown: () => resolve(made) });
+  });
+  near.send(farHere, tuple(atom("worker_down"), tuple(dead.farHere, ref), atom("noproc")));
+  near.send(farHere, atom("later"));
+  expect(await far.receive()).not.toBe(atom("later"));
+});

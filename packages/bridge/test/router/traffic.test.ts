@@ -266,3 +266,14 @@ it("a node that reads slowly is reported with its backlog", async () => {
   connection.resume();
   await expect.poll(() => billing1().slow).toBe(false);
 });
+
+it("with full trust, a monitor and an ordinary message are not a call", async () => {
+  await using two = await startTwoClusters({ pairs: [{ clusters: ["shop", "billing"], trust: "full" }] });
+  const watcher = two.shop1.spawn();
+  const ref = watcher.monitor(ORDERS);
+  watcher.send(ORDERS, atom("hello"));
+  watcher.demonitor(ref);
+  await two.settled();
+  const { messages, failures, durations } = traffic(two, "orders")!;
+  expect([messages, failures, durations.reduce((sum, count) => sum + count)]).toEqual([2, 0, 1]);
+});

@@ -9,7 +9,7 @@ import { network } from "./network.ts";
 import { random } from "./random.ts";
 import type { Replica } from "./replica.ts";
 import { after, complete, now, runFor } from "./time.ts";
-import { clusterOf, roomOf, Topology } from "./topology.ts";
+import { bridgeName, clusterOf, roomOf, Topology } from "./topology.ts";
 import { GROUP, Worker } from "./workload.ts";
 import { World } from "./world.ts";
 
@@ -86,8 +86,22 @@ export class PoolWorld extends World {
     await this.#untilReady();
   }
 
-  async #drain({ bridge }: Replica, delay: number): Promise<void> {
+  /** A caller that has read the list earlier keeps using a bridge for a while after that bridge has begun to stop. */
+  #straggle({ index }: Replica): void {
+    const beam = random.pick(this.#callers());
+    const by = new Worker(this, beam.spawn(), { largeShare: 0, oversizedShare: 0 });
+    for (let ms = 0; ms < 800; ms += 100)
+      after(ms, () => {
+        const call = by.call({ name: this.#name(beam).name, node: atom(bridgeName("shop", index)) });
+        const problem = () => (call.end?.how === "answered" ? undefined : "a late call was not answered");
+        this.#steady.push({ at: now, rule: "no failed call", by, problem });
+      });
+  }
+
+  async #drain(replica: Replica, delay: number): Promise<void> {
+    const { bridge, clusters } = replica;
     await new Promise<void>((resolve) => after(delay, resolve));
+    if (clusters.includes("shop") && random.chance(0.3)) this.#straggle(replica);
     const since = now;
     await bridge.drain(10_000);
     await bridge.close();
