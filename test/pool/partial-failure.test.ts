@@ -82,7 +82,8 @@ it("keeps a new bridge unready while it serves less than another, and only until
   const routes = [...OPTIONS.routes, STANDBY];
   await formed([await bridge("a", { routes }, ALL)]);
   const typo = routes.map((route) => (route.to === "billing" ? { ...route, nodes: ["biling*"] } : route));
-  const fresh = await bridge("b", { routes: typo }, ALL);
+  const { logger, said } = recorder();
+  const fresh = await bridge("b", { routes: typo, logger }, ALL);
   await expect
     .poll(() => unready(fresh), SOON)
     .toBe(
@@ -90,6 +91,7 @@ it("keeps a new bridge unready while it serves less than another, and only until
         "cannot serve pool_load:work/1 to shop, although a@127.0.0.1 can. If you intend this, set pool.rollout_check to false",
     );
   expect(await shop.eval(listed("orders"))).toBe(names("a"));
+  await expect.poll(() => JSON.stringify(said("pool rollout held"))).toContain(unready(fresh));
 
   const deliberate = await bridge("c", { routes: typo, pool: { rolloutCheck: false } }, ALL);
   const denying = await bridge(

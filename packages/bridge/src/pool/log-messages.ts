@@ -20,6 +20,11 @@ export const POOL_LOG = {
     advice:
       "If that bridge still runs, `isthmus status` on it shows why it cannot reach the cluster. Otherwise, find out why it crashed.",
   },
+  "pool rollout held": {
+    meaning:
+      "This new bridge stays unready because it serves less than another bridge of its pool, so a rolling upgrade does not go on.",
+    advice: "Correct the routes or clusters that `reason` names, or go back to the previous configuration.",
+  },
   "pool relies on tick time": {
     meaning:
       "The pool cannot detect frozen bridges on `node`, because the node lacks `net_kernel:node_info/2`. Callers there may keep choosing a frozen bridge until the node's `net_ticktime` expires.",

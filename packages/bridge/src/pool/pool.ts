@@ -33,6 +33,8 @@ const GATHER_MS = 5;
  */
 const QUIET_MS = 200;
 const POLL_MS = 20;
+/** Every new bridge is behind the others while it connects, so only a reason that lasts this long is logged. */
+const HELD_MS = 5000;
 /** How long the other bridges need to read a change of our badge, and to list again what they had left to us. */
 const NOTICE_MS = ROUND_MS + 100;
 const RELIST_MS = 3 * ROUND_MS;
@@ -94,6 +96,8 @@ export class Pool {
   readonly #leaving = new Map<BridgedCluster, number | undefined>();
   #isStopping = false;
   #isNew = true;
+  /** Why a new bridge is not ready, and the timer that logs this reason. */
+  #held: { readonly reason: string; readonly timer: Timer } | undefined;
   #evictions = 0;
   #updateTimer: Timer | undefined;
 
@@ -210,6 +214,7 @@ export class Pool {
   }
 
   close(): void {
+    this.#held?.timer.cancel();
     this.configure({ ...this.#settings, routers: [] });
   }
 
@@ -308,9 +313,19 @@ export class Pool {
     const lists = this.#clusters();
     const state = { isComplete: routers.every(isReachable), reachesAll: offers.reachesAll };
     for (const router of routers) this.in(router)?.update(offers.listedIn(router), state);
-    if (this.#isNew && !this.#isBlind() && lists.some((list) => list.isListed))
-      this.#isNew = lists.some((list) => list.unready() !== undefined);
+    if (this.#isNew && !this.#isBlind() && lists.some((list) => list.isListed)) this.#checkRollout(lists);
     for (const router of routers) this.#updateSite(router, offers);
+  }
+
+  /** Ends the state of a new bridge once it is ready, and otherwise logs what holds it back. */
+  #checkRollout(lists: readonly ClusterList[]): void {
+    const reasons = lists.flatMap((list) => list.unready() ?? []);
+    this.#isNew = reasons.length > 0;
+    const reason = reasons.find((one) => one !== NOT_LISTED);
+    if (reason === this.#held?.reason) return;
+    this.#held?.timer.cancel();
+    const warn = (): void => this.#logger.warn({ reason: `This bridge ${reason}.` }, "pool rollout held");
+    this.#held = reason === undefined ? undefined : { reason, timer: this.#clock.after(HELD_MS, warn) };
   }
 
   #updateSite(site: Router, offers: Offers): void {
