@@ -10,11 +10,12 @@ import type { Mirrors } from "../mirror/mirrors.ts";
 import type { AnyBridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
 import { type AdvisedDenial, advise } from "../policy/advise.ts";
 import type { RuleCount } from "../policy/policy.ts";
-import type { PoolStatus } from "../pool/pool.ts";
+import type { Pool, PoolStatus } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
 import type { LimitUsage } from "../router/limits/cluster-limits.ts";
 import type { Router } from "../router/router.ts";
 import type { RouteNameStatus, TargetStatus } from "../router/targets/route-status.ts";
+import type { People } from "../sites/people.ts";
 import type { Sites } from "../sites/sites.ts";
 import type { Tracer, TracingStatus } from "../tracing/tracer.ts";
 import type { DenialCount } from "../traffic/denials.ts";
@@ -116,6 +117,8 @@ export interface BridgeParts {
   readonly isolation: IsolationWatch;
   readonly state: Pick<StateFile, "problem">;
   readonly tracer: Tracer;
+  readonly pool: Pool;
+  readonly people: People;
 }
 
 export function bridgeStatus(parts: BridgeParts): BridgeStatus {
@@ -128,14 +131,16 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
   let relations = 0;
   for (const { limits } of routers.values()) relations += limits.relations.total;
   const denials = audit.denials.recent();
+  const [pool, people] = [parts.pool.status(), parts.people.status()];
   return {
     clusters,
-    sites: parts.sites?.status() ?? [],
+    // People come and go, so their trunks and mirrors are left out. They would look like outages.
+    sites: parts.sites?.status().filter(({ peer }) => !parts.people.has(peer)) ?? [],
     routes: options.routes.filter((route): route is RouteOptions => route.name !== undefined),
     names: clusters.flatMap(({ id }) => routers.get(id)!.routes.names()),
     targets: clusters.flatMap(({ id }) => routers.get(id)!.routes.targets()),
     groups: parts.groups.status(),
-    mirrors: parts.mirrors.status(),
+    mirrors: parts.mirrors.status().filter(({ from }) => !parts.people.has(from)),
     directConnections: parts.isolation.status(),
     policyMode: options.policyMode ?? "enforce",
     rules: policy.counts(),
@@ -152,6 +157,8 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
     tracing: parts.tracer.status(),
     relations,
     stateProblem: parts.state.problem,
+    ...(pool && { pool }),
+    ...(people && { people }),
   };
 }
 

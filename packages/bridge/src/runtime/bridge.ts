@@ -177,8 +177,7 @@ export class Bridge implements AsyncDisposable {
 
   /** The current state and counters. */
   status(): BridgeStatus {
-    const pool = this.#pool.status();
-    const status = bridgeStatus({
+    return bridgeStatus({
       options: { ...this.#plan.options, clusters: this.#given.clusters },
       context: this.#context,
       members: this.#members,
@@ -189,12 +188,9 @@ export class Bridge implements AsyncDisposable {
       isolation: this.#isolation,
       state: this.#state,
       tracer: this.#tracer,
+      pool: this.#pool,
+      people: this.#people,
     });
-    // People come and go, so their clusters and trunks are left out. They would look like outages.
-    const sites = status.sites.filter(({ peer }) => !this.#people.has(peer));
-    const mirrors = status.mirrors.filter(({ from }) => !this.#people.has(from));
-    const people = this.#people.status();
-    return { ...status, sites, mirrors, ...(pool && { pool }), ...(people && { people }) };
   }
 
   /**
