@@ -97,6 +97,17 @@ it.each([
   expect(status).toBe(1);
 });
 
+it("finds a Phoenix.PubSub by its worker, and fails for a misspelled one", async () => {
+  await beams[0]!.eval(`{ok, _} = pg:start('Elixir.Phoenix.PubSub'),
+    register('Elixir.Shop.PubSub.Adapter', spawn(timer, sleep, [infinity]))`);
+  const entry = (name: string) =>
+    `${CLUSTERS}groups: [{ from: shop, to: billing, phoenix_pubsub: ${name}, topics: ["*"] }]\n`;
+  const [right, wrong] = [await check(entry("Shop.PubSub")), await check(entry("Shop.Pubsub"))];
+  expect(right.stdout).toContain(`shop -> billing Shop.PubSub: runs on ${ONE}`);
+  expect(wrong.stdout + wrong.stderr).toContain("Did you mean Shop.PubSub?");
+  expect([right.status, wrong.status]).toEqual([0, 1]);
+});
+
 it("only warns about a rule's condition that matches no node", async () => {
   const { status, stdout } = await check(
     `${CLUSTERS}policy: [{ action: deny, to: billing, to_nodes: "biling*" }]\n`,

@@ -1,7 +1,13 @@
-// A "need" is a process or function that must exist for a route or rule to work. This file lists the needs of a
+// A "need" is a process or function that must exist for a route, rule or PubSub to work. This file lists the needs of a
 // configuration for `isthmus check --connect`, and looks for each of them on a node.
-import { type AnyRouteOptions, isRemote, type PolicyRule, type RouteOptions } from "@isthmus/bridge";
-import { ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
+import {
+  type AnyRouteOptions,
+  type GroupOptions,
+  isRemote,
+  type PolicyRule,
+  type RouteOptions,
+} from "@isthmus/bridge";
+import { pubSubOf, pubSubOfWorker, ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
 import { type Pattern, pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
 import { atom, Pid } from "@isthmus/etf";
 import { isIsthmusError, nearest, registeredName, writtenName } from "@isthmus/wire";
@@ -42,6 +48,7 @@ export function needsOf(config: BridgeConfig): Need[] {
   return [
     ...config.routes.flatMap((route) => routeNeeds(route, isRemote(config.clusters[route.to]!))),
     ...config.policy.flatMap((rule, index) => ruleNeeds(rule, index, Object.keys(config.clusters))),
+    ...config.groups.flatMap(pubSubNeeds),
   ];
 }
 
@@ -73,6 +80,18 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
     onEveryNode: rule.nodes !== undefined,
     find: exported(text),
   }));
+}
+
+/** A PubSub with a misspelled name has no workers, so nothing would cross and nothing would fail. */
+function pubSubNeeds(entry: GroupOptions): Need[] {
+  const pubSub = pubSubOf(entry);
+  if (pubSub === undefined) return [];
+  const find: Need["find"] = async ({ node, names }) => {
+    const running = names.flatMap((name) => pubSubOfWorker(name) ?? []);
+    return running.includes(pubSub) ? { on: node } : { hint: didYouMean(pubSub, running) };
+  };
+  const title = `${entry.from} -> ${entry.to} ${pubSub}`;
+  return [{ title, clusters: [entry.to], nodes: undefined, kind: "process", onEveryNode: false, find }];
 }
 
 function localName(name: string): Need["find"] {
