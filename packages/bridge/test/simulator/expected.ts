@@ -19,12 +19,22 @@ export function verdictOf(sent: Sent, history: History, topology: Topology): Ver
   const mayBeUnready =
     topology.ready.ready !== undefined && history.faults.some(({ kind }) => kind === "exit");
   if ((routings.length > 1 || mayBeUnready) && ["rex", "erpc"].includes(sent.to.name?.text)) return "maybe";
+  if (losesNode(sent, routings, topology)) return "maybe";
   const verdicts = new Set(
     routings.flatMap(({ routes }, i) =>
       routings.slice(i).map((routing) => verdictUnder({ ...routing, routes }, sent, topology)),
     ),
   );
   return verdicts.size === 1 ? [...verdicts][0] : "maybe";
+}
+
+/** Whether a reload has taken a node out of the signal's route. The signal is denied if it was still queued for that node. */
+function losesNode({ from, to }: Sent, routings: Routing[], topology: Topology): boolean {
+  if (to.name === undefined || !isBridge(to.node.text)) return false;
+  const lists = routings.map((routing) =>
+    nodesOf(routing, topology, from.process.node.name, to.name.text).map(({ node }) => node),
+  );
+  return lists.some((nodes, i) => i > 0 && lists[i - 1].some((node) => !nodes.includes(node)));
 }
 
 function verdictUnder(routing: Routing, sent: Sent, { isTrusted, allowsExit }: Topology): Verdict {
