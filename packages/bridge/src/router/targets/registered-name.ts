@@ -256,7 +256,8 @@ export class RegisteredName {
 
   async #poll(at: AtNode): Promise<void> {
     this.#schedule(at);
-    if (this.#isSilent(at)) return;
+    // Asking again before the last barrier has been answered would only pile up barriers.
+    if (this.#isSilent(at) || (at.monitor !== undefined && !at.has)) return;
     if (this.#via !== undefined || at.watcher.isOtp !== true) return this.#ask(at);
     if (!this.#mayName(at)) return;
     const { monitor } = at;
