@@ -2,40 +2,50 @@
 const RENEW_AFTER = 512;
 
 /**
- * A map for entries that come and go all the time, such as the monitors of calls.
+ * A map for entries that come and go all the time, such as the monitors of calls. It avoids two costs of V8's `Map`:
  *
- * V8 rebuilds a map's hash table after a few deletions. Once a table has moved to the old generation, all its successors are
- * allocated there too, and each discarded table keeps its entries alive until the next full collection. Every call would then
- * leave several hundred bytes in the old generation. A fresh `Map` starts in the young generation again.
+ * - A `Map` allocates a new hash table whenever it becomes empty. So the first entry is kept outside the map, which is
+ *   all that a connection with one call at a time needs.
+ * - Once a hash table has moved to the old generation, all its successors are allocated there too, and each discarded table
+ *   keeps its entries alive until the next full collection. So the map is replaced with a fresh copy now and then.
  */
-export class BusyMap<K, V> {
-  #map = new Map<K, V>();
+export class BusyMap<K extends NonNullable<unknown>, V> {
+  #firstKey: K | undefined;
+  #firstValue: V | undefined;
+  #others = new Map<K, V>();
   #deletions = 0;
 
   get size(): number {
-    return this.#map.size;
+    return this.#others.size + (this.#firstKey === undefined ? 0 : 1);
   }
 
   has(key: K): boolean {
-    return this.#map.has(key);
+    return this.get(key) !== undefined;
   }
 
   get(key: K): V | undefined {
-    return this.#map.get(key);
+    if (key === this.#firstKey) return this.#firstValue;
+    return this.#others.size === 0 ? undefined : this.#others.get(key);
   }
 
   set(key: K, value: V): void {
-    this.#map.set(key, value);
+    if (this.size === 0) this.#firstKey = key;
+    if (key === this.#firstKey) this.#firstValue = value;
+    else this.#others.set(key, value);
   }
 
   delete(key: K): void {
-    if (!this.#map.delete(key) || ++this.#deletions < Math.max(RENEW_AFTER, this.#map.size)) return;
-    this.#map = new Map(this.#map);
-    this.#deletions = 0;
+    if (key === this.#firstKey) {
+      this.#firstKey = undefined;
+      this.#firstValue = undefined;
+    } else if (this.#others.delete(key) && ++this.#deletions >= Math.max(RENEW_AFTER, this.#others.size)) {
+      this.#others = new Map(this.#others);
+      this.#deletions = 0;
+    }
   }
 
-  /** The result is a copy, so the caller may change the map. */
+  /** The values in the order in which their keys were added. The result is a copy, so the caller may change the map. */
   values(): V[] {
-    return [...this.#map.values()];
+    return [...(this.#firstKey === undefined ? [] : [this.#firstValue as V]), ...this.#others.values()];
   }
 }

@@ -5,7 +5,7 @@
 // it. The policy reads the copy that is sent (`policy/classify.ts`).
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { atom, ImproperList, Pid, Reference, type Term, TermReader } from "@isthmus/etf";
+import { atom, Pid, Reference, TermReader } from "@isthmus/etf";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATION } from "../policy/operation.ts";
 import { readTuple } from "./read-tuple.ts";
@@ -24,13 +24,11 @@ const GEN_CALL = atom("$gen_call");
 const GEN_CAST = atom("$gen_cast");
 const SYSTEM = atom("system");
 const IO_REQUEST = atom("io_request");
-const ALIAS = atom("alias");
 const ERPC = atom("erpc");
 const EXECUTE_CALL = atom("execute_call");
-/** The first bytes of the terms that can be large: tuples, lists, maps, funs and binaries. */
-const CONTAINERS = new Set<number | undefined>([TAG.TUPLE, 105, TAG.STRING, TAG.LIST, 116, TAG.FUN, 109]);
 /** The size of a list's header. */
 const LIST_BYTES = 5;
+const MAP = 116;
 const PLAIN: Envelope = { operation: OPERATION.INFO };
 const CAST: Envelope = { operation: OPERATION.CAST };
 const head = new TermReader({ maxElements: 16, maxDepth: 4 });
@@ -42,33 +40,26 @@ export function readEnvelope(signal: Signal): Envelope {
     return isCall ? { operation: OPERATION.CALL, request: signal.ref } : PLAIN;
   }
   if (kind !== SIGNAL.SEND) return PLAIN;
-  const alias = to instanceof Reference ? to : undefined;
-  const envelope =
-    readTuple(signal, head, (reader, size) =>
-      size === 2 ? readPair(reader, alias) : readRequest(reader, size),
-    ) ?? PLAIN;
-  // Any message to an alias may be an answer, whatever its shape.
-  return alias === undefined || envelope.answer !== undefined ? envelope : { ...envelope, answer: alias };
-}
-
-/** Reads `{'$gen_cast', Request}` or `{Tag, Answer}`. */
-function readPair(reader: TermReader, alias: Reference | undefined): Envelope | undefined {
-  const tag = smallTerm(reader);
-  if (tag === GEN_CAST) return CAST;
-  const first = tag instanceof ImproperList ? tag.elements[0] : undefined;
+  const envelope = readTuple(signal, head, readElements) ?? PLAIN;
   // An alias is the reference of the caller's monitor, except that `multi_call` uses one alias for many monitors.
-  const isMultiCall = first instanceof ImproperList && first.elements[0] === ALIAS;
-  const answer = (isMultiCall ? undefined : alias) ?? referenceOf(tag);
-  return answer && { operation: isMultiCall || first === ALIAS ? OPERATION.REPLY : OPERATION.INFO, answer };
+  return to instanceof Reference && envelope.operation !== OPERATION.REPLY
+    ? { ...envelope, answer: to }
+    : envelope;
 }
 
-/** Reads `{Label, {Pid, Tag}, Request}` or `{io_request, Pid, Tag, Request}`. */
-function readRequest(reader: TermReader, size: number): Envelope | undefined {
-  const first = size > 2 ? smallTerm(reader) : undefined;
-  if (first === undefined) return undefined;
-  const hasCaller =
-    first === IO_REQUEST || (reader.bytes[reader.offset] === TAG.TUPLE && reader.tupleHeader() === 2);
-  if (!hasCaller || CONTAINERS.has(reader.bytes[reader.offset])) return undefined;
+/** Reads `{Tag, Answer}`, `{'$gen_cast', Request}`, `{Label, {Pid, Tag}, Request}` or `{io_request, Pid, Tag, Request}`. */
+function readElements(reader: TermReader, size: number): Envelope | undefined {
+  const start = nextByte(reader);
+  if (size === 2 && start === TAG.LIST) {
+    const answer = readTag(reader);
+    return answer && { operation: OPERATION.REPLY, answer };
+  }
+  if (size < 2 || isContainer(start)) return undefined;
+  const first = reader.term();
+  if (size === 2 && first instanceof Reference) return { operation: OPERATION.INFO, answer: first };
+  if (size === 2) return first === GEN_CAST ? CAST : undefined;
+  const hasCaller = first === IO_REQUEST || (nextByte(reader) === TAG.TUPLE && reader.tupleHeader() === 2);
+  if (!hasCaller || isContainer(nextByte(reader))) return undefined;
   reader.skip();
   // The label of a call to `gen_event` is a pid.
   const isCall = size === 3 && (first === GEN_CALL || first instanceof Pid);
@@ -77,27 +68,36 @@ function readRequest(reader: TermReader, size: number): Envelope | undefined {
     : size === 3 && first === SYSTEM
       ? OPERATION.SYSTEM
       : OPERATION.INFO;
-  return { operation, request: referenceOf(smallTerm(reader)) };
+  return { operation, request: readTag(reader) };
 }
 
-/**
- * Reads the next term if it is a simple value or a call's tag, which is `Ref`, `[alias|Ref]` or `[[alias|Alias]|Ref]`.
- * We check its first bytes beforehand, because reading a large term would throw, which is slow.
- */
-function smallTerm(reader: TermReader): Term | undefined {
+/** Reads the last reference of a call's tag, which is `Ref`, `[alias|Ref]` or `[[alias|Alias]|Ref]`. */
+function readTag(reader: TermReader): Reference | undefined {
   const { bytes, end } = reader;
-  let at = reader.offset;
+  // The elements of the nested lists follow their headers, and each list has one element before its tail.
+  let lists = 0;
   while (
-    at < reader.offset + 2 * LIST_BYTES &&
-    at + LIST_BYTES < end &&
-    bytes[at] === TAG.LIST &&
-    bytes.readUInt32BE(at + 1) === 1
-  )
-    at += LIST_BYTES;
-  return CONTAINERS.has(bytes[at]) ? undefined : reader.term();
+    lists < 2 &&
+    nextByte(reader) === TAG.LIST &&
+    reader.offset + LIST_BYTES < end &&
+    bytes.readUInt32BE(reader.offset + 1) === 1
+  ) {
+    reader.offset += LIST_BYTES;
+    lists++;
+  }
+  for (; lists > 0; lists--) {
+    if (isContainer(nextByte(reader))) return undefined;
+    reader.skip();
+  }
+  const last = isContainer(nextByte(reader)) ? undefined : reader.term();
+  return last instanceof Reference ? last : undefined;
 }
 
-function referenceOf(tag: Term | undefined): Reference | undefined {
-  const last = tag instanceof ImproperList ? tag.tail : tag;
-  return last instanceof Reference ? last : undefined;
+function nextByte({ bytes, offset }: TermReader): number | undefined {
+  return bytes[offset];
+}
+
+/** Whether this byte starts a tuple, string, list, binary, fun or map. Reading a large one would throw, which is slow. */
+function isContainer(byte = 0): boolean {
+  return (byte >= TAG.TUPLE && byte <= TAG.BINARY) || byte === TAG.FUN || byte === MAP;
 }

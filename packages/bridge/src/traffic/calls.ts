@@ -105,7 +105,11 @@ export class Calls implements CallObserver {
     // With full trust, messages are not classified, so `operation` is negative and any message may be an answer.
     const mayAnswer =
       to instanceof Reference || (to instanceof Pid && (operation === OPERATION.REPLY || operation < 0));
-    const tag = mayAnswer && !isGroupMessage ? delivery.envelope.answer : undefined;
+    if (!mayAnswer || isGroupMessage) return undefined;
+    // The usual answer goes to the monitor's own reference, and then the message need not be parsed.
+    const usual = to instanceof Reference ? monitorAt(target, referenceNumbers(to))?.call : undefined;
+    if (usual?.isOpen === true) return usual;
+    const tag = delivery.envelope.answer;
     if (tag === undefined) return undefined;
     const key = referenceNumbers(tag === signal.to ? (to as Reference) : direction.translator.reference(tag));
     const { node, mirrors } = direction.to;

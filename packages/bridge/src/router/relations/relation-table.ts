@@ -4,25 +4,27 @@ import { BusyMap } from "../busy-map.ts";
 
 /** The relations of each process. Pids that differ only in their serial or creation share an entry. */
 class ByProcess<Relation> {
-  readonly #sets = new BusyMap<number | Atom, Set<Relation>>();
+  /** Most processes have only one relation, which then needs no set. */
+  readonly #all = new BusyMap<number | Atom, Relation | Set<Relation>>();
 
   add(process: Pid | Atom, relation: Relation): void {
     const key = process instanceof Pid ? process.id : process;
-    const set = this.#sets.get(key);
-    if (set === undefined) this.#sets.set(key, new Set<Relation>().add(relation));
-    else set.add(relation);
+    const known = this.#all.get(key);
+    if (known instanceof Set) known.add(relation);
+    else this.#all.set(key, known === undefined ? relation : new Set([known, relation]));
   }
 
   delete(process: Pid | Atom, relation: Relation): void {
     const key = process instanceof Pid ? process.id : process;
-    const set = this.#sets.get(key);
-    if (set?.delete(relation) === true && set.size === 0) this.#sets.delete(key);
+    const known = this.#all.get(key);
+    if (known === relation || (known instanceof Set && known.delete(relation) && known.size === 0))
+      this.#all.delete(key);
   }
 
   /** The relations of one process, or of all. The result is a copy, so the caller may end them. */
   of(process?: Pid): Relation[] {
-    if (process !== undefined) return [...(this.#sets.get(process.id) ?? [])];
-    return this.#sets.values().flatMap((set) => [...set]);
+    const found = process === undefined ? this.#all.values() : [this.#all.get(process.id) ?? []];
+    return found.flatMap((known) => (known instanceof Set ? [...known] : known));
   }
 }
 

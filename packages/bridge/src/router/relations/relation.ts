@@ -241,10 +241,11 @@ export class Relation implements NearSide, FarSide {
 
   /** A node may reuse a key, in which case the earlier relation gives way. */
   #record(map: BusyMap<string, Relation>, key: string, isOn: boolean): void {
+    const known = map.get(key);
     if (isOn) {
-      if (map.get(key) !== this) map.get(key)?.apply("remove");
+      if (known !== this) known?.apply("remove");
       map.set(key, this);
-    } else if (map.get(key) === this) map.delete(key);
+    } else if (known === this) map.delete(key);
   }
 
   #forget(): void {
