@@ -59,7 +59,7 @@ function selection() {
       process.env.ISTHMUS_FIRST_SEED ?? String(Math.floor(Date.now() / DAY_MS) * NIGHTLY_HISTORIES);
     console.log(`The simulator runs ${histories} histories, starting with seed ${first}.`);
     return {
-      ISTHMUS_FUZZ_INPUTS: "4000000",
+      ISTHMUS_FUZZ_INPUTS: process.env.ISTHMUS_FUZZ_INPUTS ?? "4000000",
       ISTHMUS_HISTORIES: histories,
       ISTHMUS_FIRST_SEED: first,
       ISTHMUS_SIMULATED_HOURS: process.env.ISTHMUS_SIMULATED_HOURS ?? "168",

@@ -47,7 +47,8 @@ it("a node's malformed answer does not stop the search for direct connections", 
     clock.advance(2000);
     return two.clusters.bridge.status().directConnections;
   };
-  await expect.poll(found).toMatchObject([{ cluster: "shop", to: "billing", peer: "billing1@billing" }]);
+  const direct = { cluster: "shop", to: "billing", peer: "billing1@billing" };
+  await expect.poll(found).toMatchObject([direct, direct]);
 });
 
 describe("a function that a rule allows", () => {
