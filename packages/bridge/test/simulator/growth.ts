@@ -42,7 +42,8 @@ export async function measureGrowth(world: World, hours: number): Promise<number
       for (const list of [history.sent, history.relations, history.broadcasts, history.trace])
         list.length = 0;
     }
-    collect();
+    // A collection that was already under way keeps whatever was allocated since it began.
+    for (let i = 0; i < 3; i++) collect();
     const { used_heap_size: used } = getHeapStatistics();
     // The engine keeps compiling for a long time, which is not a leak.
     const { code_and_metadata_size: code, bytecode_and_metadata_size: bytecode } = getHeapCodeStatistics();
