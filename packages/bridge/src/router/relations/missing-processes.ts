@@ -1,5 +1,5 @@
 import type { Signal } from "@isthmus/core/channel";
-import { type Atom, equals, type Pid, type Reference } from "@isthmus/etf";
+import { Atom, equals, type Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import type { Envelope } from "../envelope.ts";
@@ -43,7 +43,9 @@ export class MissingProcesses {
     if (this.#clock.now() - this.#lastAt > REMEMBER_MS) this.#monitors.clear();
     const monitor = message.envelope.request;
     const address = monitor && this.#monitors.get(referenceNumbers(monitor));
-    // A message to any other process only mentions the monitor.
-    return address !== undefined && equals(address, message.signal.to!);
+    const { to } = message.signal;
+    // A message to any other process only mentions the monitor. Names are not compared, because another site's
+    // `orders@node` is read as `orders` once that node has been announced.
+    return address instanceof Atom ? to instanceof Atom : address !== undefined && equals(address, to!);
   }
 }

@@ -156,20 +156,21 @@ export class ForwardedRpc {
     const flags = signal.flags & request.relations;
     const isLinked = (flags & LINKED) !== 0;
     const isMonitored = (flags & MONITORED) !== 0;
+    const isLost = requester.closeReason !== undefined || isOfLaterRun(request, source, started);
     // A function's result arrives in a DOWN. If there is no monitor, no result will come, so record the end of the call
     // now.
-    if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
+    if (!isMonitored || !belongsTo<Pid>(source, started) || isLost)
       request.call?.end(
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
-    if (belongsTo<Pid>(source, started) && (!isMonitored || requester.closeReason !== undefined))
-      countUntilEnd(request, source, started);
-    if (requester.closeReason !== undefined) {
-      // The caller's node has disconnected. Remove the monitor and break the link of the new process, as a disconnect
-      // just after the reply would have done.
+    if (belongsTo<Pid>(source, started) && (!isMonitored || isLost)) countUntilEnd(request, source, started);
+    if (isLost) {
+      // Remove the monitor and break the link of the new process, as a disconnect just after the reply would have done.
       if (!belongsTo<Pid>(source, started)) return true;
       if (isMonitored) source.signals.demonitor(watcherThere, started, refThere);
       if (isLinked) source.signals.exit(watcherThere, started, NOCONNECTION);
+      if (requester.closeReason === undefined)
+        requester.signals.spawnReply(ref, caller, 0, NOCONNECTION.atom);
       return true;
     }
     let result: Pid | Atom = NOCONNECTION.atom;
@@ -322,6 +323,20 @@ export class ForwardedRpc {
     const allowed = policy.trusted || back.pid(target.peer, asked.node)[OPERATION.IO]!.allows;
     return allowed ? translator.pid(asked) : to.ioSink.pid;
   }
+}
+
+/**
+ * Whether a request to a mirror has started its process after the mirrored node had restarted. That mirror is about to
+ * stop, and the new process's signals use another connection, so they could not be kept in order with its DOWN.
+ */
+function isOfLaterRun(
+  { direction, source }: PendingSpawn,
+  target: Connection,
+  started: Signal["result"],
+): boolean {
+  if (source.localName === direction.from.self.text || !(started instanceof Pid)) return false;
+  const { translator } = direction.to.direction(direction.from);
+  return translator.entry(target.peer, started.creation)?.word !== source.localCreation;
 }
 
 /** Whether the spawn options contain `name` or `{name, ...}`. */
