@@ -14,7 +14,7 @@ import { explanationOf, type Refusal, refusalOf } from "./limits/limit.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
 import { breakRelation } from "./relations/endings.ts";
 import { reportGap } from "./relations/gaps.ts";
-import type { ClusterMonitors } from "./relations/monitors.ts";
+import { answeredMonitor } from "./relations/monitors.ts";
 import type { Relation } from "./relations/relation.ts";
 import { referenceIn } from "./required.ts";
 import { stateOf } from "./state-of.ts";
@@ -26,12 +26,10 @@ import { stateOf } from "./state-of.ts";
 export class FailedSignals {
   readonly #cluster: BridgedCluster;
   readonly #context: RouterContext;
-  readonly #monitors: ClusterMonitors;
 
-  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors) {
+  constructor(cluster: BridgedCluster, context: RouterContext) {
     this.#cluster = cluster;
     this.#context = context;
-    this.#monitors = monitors;
   }
 
   /**
@@ -44,7 +42,7 @@ export class FailedSignals {
     reason: Reason,
     outcome: Outcome = reason === NOPROC ? "denied" : reason.outcome,
   ): void {
-    const { source, signal, operation, to, isGroupMessage, isRpc } = delivery;
+    const { signal, operation, to, isGroupMessage, isRpc } = delivery;
     if (reason === NOCONNECTION) this.#cluster.counters.undeliverable++;
     if (isGroupMessage) return;
     this.#context.calls.failed(delivery, outcome);
@@ -56,9 +54,10 @@ export class FailedSignals {
     // is unknown (negative) if the body was never copied, so such a message may be a reply too.
     const mayBeReply = !isRpc && (operation < 0 || operation === OPERATION.REPLY || to instanceof Reference);
     const { answer, request } = delivery.envelope;
-    if (mayBeReply && answer !== undefined)
-      this.#monitors.failAnswered(source, answer, reason === NOPROC ? REFUSED : reason);
-    else if (request !== undefined) this.failCall(delivery, request, reason);
+    if (mayBeReply && answer !== undefined) {
+      const monitor = answeredMonitor(delivery);
+      if (monitor !== undefined) breakRelation(this.#context, monitor, reason === NOPROC ? REFUSED : reason);
+    } else if (request !== undefined) this.failCall(delivery, request, reason);
   }
 
   /**

@@ -97,7 +97,7 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.#context = context;
     const monitors = new ClusterMonitors(context);
     const links = new ClusterLinks(context);
-    const failed = new FailedSignals(this, context, monitors);
+    const failed = new FailedSignals(this, context);
     const answer = (delivery: Delivery): void => this.#handleAtOwnNode(delivery);
     const routes = new Routes(this, context);
     const rpc = new ForwardedRpc({ cluster: this, context, routes, monitors, failed, answer });

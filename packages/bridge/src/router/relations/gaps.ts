@@ -7,13 +7,14 @@
 
 import type { Connection } from "@isthmus/core";
 import { Atom, Pid, Reference } from "@isthmus/etf";
-import { pidKey, referenceNumbers } from "@isthmus/etf/raw";
+import { pidKey } from "@isthmus/etf/raw";
 import type { BridgedCluster } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
 import type { Reason } from "../reasons.ts";
 import { stateOf } from "../state-of.ts";
 import { breakRelation } from "./endings.ts";
+import { answeredMonitor } from "./monitors.ts";
 import type { Relation } from "./relation.ts";
 
 /**
@@ -83,11 +84,10 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
 }
 
 function receiverOf(delivery: Delivery): End {
-  const { source, to, route, isGroupMessage } = delivery;
+  const { to, route, isGroupMessage } = delivery;
   if (isGroupMessage) return undefined;
   if (!(to instanceof Reference)) return route?.address ?? to;
-  const { answer } = delivery.envelope;
-  return answer && stateOf(source).relations.watched.get(referenceNumbers(answer))?.watcher;
+  return answeredMonitor(delivery)?.watcher;
 }
 
 /** The connections that a node has with the bridge's own node and with its mirrors. */

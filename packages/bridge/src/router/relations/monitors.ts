@@ -4,11 +4,11 @@ import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
-import { NOPROC, type Reason } from "../reasons.ts";
+import { NOPROC } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
 import { stateOf } from "../state-of.ts";
-import { breakRelation, demonitor, forwardExit, smallReason } from "./endings.ts";
-import type { ClusterMonitor } from "./relation.ts";
+import { demonitor, forwardExit, smallReason } from "./endings.ts";
+import type { ClusterMonitor, Relation } from "./relation.ts";
 
 /** Handles the signals of monitors between clusters. */
 export class ClusterMonitors {
@@ -21,14 +21,15 @@ export class ClusterMonitors {
   /**
    * Handles a monitor signal, or a call that carries the monitor `ref`. Does nothing if `ref` is undefined.
    * @param target the connection with the node of the monitored process
+   * @returns the new monitor
    */
-  monitor(delivery: Delivery, target: Connection, ref: Reference | undefined): void {
+  monitor(delivery: Delivery, target: Connection, ref: Reference | undefined): Relation | undefined {
     const { source, direction, route } = delivery;
     // Ignore a reference that belongs to another node or is already in use, because it could overwrite the record of
     // another monitor.
-    if (source.closeReason !== undefined || !belongsTo(source, ref)) return;
+    if (source.closeReason !== undefined || !belongsTo(source, ref)) return undefined;
     const monitor = delivery.relation ?? delivery.newRelation(ref);
-    if (stateOf(source).relations.held.has(monitor.key)) return;
+    if (stateOf(source).relations.held.has(monitor.key)) return undefined;
     direction.from.limits.relations.check(source);
     const { translator } = direction;
     const [watcherThere, refThere] = [translator.pid(monitor.watcher), translator.reference(ref)];
@@ -36,6 +37,7 @@ export class ClusterMonitors {
     monitor.bind(direction, route);
     monitor.establish("forward", { target, watcherThere, to, refThere });
     target.signals.monitor(watcherThere, to, refThere);
+    return monitor;
   }
 
   /** Handles a demonitor signal. @returns whether the reference belonged to a monitor between clusters */
@@ -68,12 +70,16 @@ export class ClusterMonitors {
     forwardExit(context, relation, target, signal);
     return true;
   }
+}
 
-  /** Sends DOWN to a caller because the reply from the node of `target` was not delivered. */
-  failAnswered(target: Connection, refThere: Reference, reason: Reason): void {
-    const monitor = stateOf(target).relations.watched.get(referenceNumbers(refThere));
-    if (monitor?.isMonitor === true) breakRelation(this.#context, monitor, reason);
-  }
+/** The caller's monitor, if a message answers a call. */
+export function answeredMonitor({ cluster, source, envelope }: Delivery): Relation | undefined {
+  if (envelope.answer === undefined) return undefined;
+  const key = referenceNumbers(envelope.answer);
+  // If the caller's node got a mirror between the monitor and the request, the answer arrives at that mirror.
+  const own = cluster.node.connection(source.peer) ?? source;
+  const monitor = stateOf(source).relations.watched.get(key) ?? stateOf(own).relations.watched.get(key);
+  return monitor?.isMonitor === true ? monitor : undefined;
 }
 
 /**
@@ -81,9 +87,8 @@ export class ClusterMonitors {
  * DOWN may wait in another queue, and without it the caller would conclude that its earlier messages had all arrived.
  * @returns a promise if the message has to wait
  */
-export function earlierDowns({ source, envelope }: Delivery): Promise<unknown> | undefined {
-  const ref = envelope.answer;
-  const call = ref && stateOf(source).relations.watched.get(referenceNumbers(ref));
+export function earlierDowns(delivery: Delivery): Promise<unknown> | undefined {
+  const call = answeredMonitor(delivery);
   // The monitors of a caller that has disconnected end behind this message, so waiting for them would never end.
   if (call === undefined || call.address instanceof Pid || call.source.closeReason !== undefined)
     return undefined;

@@ -13,6 +13,7 @@ import type { FailedSignals } from "../failed-signals.ts";
 import { endAll, notify } from "../flow/notices.ts";
 import { OWN_TERMS } from "../own-terms.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "../reasons.ts";
+import { breakRelation } from "../relations/endings.ts";
 import { trustedToken } from "../relations/exit-reason.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
 import {
@@ -292,14 +293,13 @@ export class ForwardedRpc {
     body.out.pid(leader);
     // The caller monitors the bridge's `rex`, so the bridge must monitor the real `rex` on its behalf.
     const ref = delivery.envelope.request;
-    monitors.monitor(delivery, target, ref);
+    const monitor = monitors.monitor(delivery, target, ref);
     const token = context.calls.sending(delivery, target);
     const { system, ownMonitors } = stateOf(target);
     if (direction.policy.trusted || system.isOtp === false) {
       target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
       return;
     }
-    const refThere = belongsTo(source, ref) ? direction.translator.reference(ref) : undefined;
     const { relations } = direction.from.limits;
     relations.count(source, 1);
     ownMonitors.spawn(
@@ -307,8 +307,8 @@ export class ForwardedRpc {
       (end) => {
         relations.count(source, -1);
         // A spawn reply means that the node's process table is full.
-        if (end?.kind === SIGNAL.SPAWN_REPLY && refThere)
-          monitors.failAnswered(target, refThere, SYSTEM_LIMIT);
+        if (end?.kind === SIGNAL.SPAWN_REPLY && monitor !== undefined)
+          breakRelation(context, monitor, SYSTEM_LIMIT);
       },
     );
   }
