@@ -12,7 +12,9 @@ const BATCH = 10_000;
  * Seeds that once exposed a rare bug. A change to the workload or to the bridge's timing gives a seed a different history, so these
  * only add to the nightly run and do not replace it.
  */
-const RARE = [1158, 1912, 7_100_812, 7_101_373, 9_101_709, 9_101_979, 9_210_522, 9_211_125, 9_215_352];
+const RARE = [
+  1158, 1912, 7_100_812, 7_101_373, 9_101_709, 9_101_979, 9_210_522, 9_211_125, 9_215_352, 9_401_834,
+];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>
