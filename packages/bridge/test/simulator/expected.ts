@@ -19,12 +19,12 @@ export function verdictOf(sent: Sent, history: History, topology: Topology): Ver
   const mayBeUnready =
     topology.ready.ready !== undefined && history.faults.some(({ kind }) => kind === "exit");
   if ((routings.length > 1 || mayBeUnready) && ["rex", "erpc"].includes(sent.to.name?.text)) return "maybe";
-  if (losesNode(sent, routings, topology)) return "maybe";
   const verdicts = new Set(
     routings.flatMap(({ routes }, i) =>
       routings.slice(i).map((routing) => verdictUnder({ ...routing, routes }, sent, topology)),
     ),
   );
+  if (losesNode(sent, routings, topology)) verdicts.add("denied");
   return verdicts.size === 1 ? [...verdicts][0] : "maybe";
 }
 
