@@ -317,7 +317,7 @@ export class Pool {
     for (const router of routers) this.#updateSite(router, offers);
   }
 
-  /** Ends the state of a new bridge once it is ready, and otherwise logs what holds it back. */
+  /** Once a new bridge is ready, it no longer counts as new. Until then, this logs why it is not ready. */
   #checkRollout(lists: readonly ClusterList[]): void {
     const reasons = lists.flatMap((list) => list.unready() ?? []);
     this.#isNew = reasons.length > 0;

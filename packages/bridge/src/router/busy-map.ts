@@ -1,4 +1,4 @@
-/** The map is copied after this many deletions, or after as many deletions as it has entries if that is more. */
+/** The minimum number of deletions between two copies of the map. A larger map waits longer, so copying stays cheap. */
 const RENEW_AFTER = 512;
 
 /**

@@ -5,7 +5,7 @@
 // it. The policy reads the copy that is sent (`policy/classify.ts`).
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { atom, Pid, Reference, TermReader } from "@isthmus/etf";
+import { atom, Pid, Reference, type Term, TermReader } from "@isthmus/etf";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATION } from "../policy/operation.ts";
 import { readTuple } from "./read-tuple.ts";
@@ -61,20 +61,19 @@ function readElements(reader: TermReader, size: number): Envelope | undefined {
   const hasCaller = first === IO_REQUEST || (nextByte(reader) === TAG.TUPLE && reader.tupleHeader() === 2);
   if (!hasCaller || isContainer(nextByte(reader))) return undefined;
   reader.skip();
-  // The label of a call to `gen_event` is a pid.
-  const isCall = size === 3 && (first === GEN_CALL || first instanceof Pid);
-  const operation = isCall
-    ? OPERATION.CALL
-    : size === 3 && first === SYSTEM
-      ? OPERATION.SYSTEM
-      : OPERATION.INFO;
-  return { operation, request: readTag(reader) };
+  return { operation: size === 3 ? operationOf(first) : OPERATION.INFO, request: readTag(reader) };
+}
+
+/** The operation of `{Label, From, Request}`. A call to `gen_event` has a pid as its label. */
+function operationOf(label: Term): number {
+  if (label === GEN_CALL || label instanceof Pid) return OPERATION.CALL;
+  return label === SYSTEM ? OPERATION.SYSTEM : OPERATION.INFO;
 }
 
 /** Reads the last reference of a call's tag, which is `Ref`, `[alias|Ref]` or `[[alias|Alias]|Ref]`. */
 function readTag(reader: TermReader): Reference | undefined {
   const { bytes, end } = reader;
-  // The elements of the nested lists follow their headers, and each list has one element before its tail.
+  // `[[alias|Alias]|Ref]` is encoded as two list headers, `alias`, `Alias` and `Ref`. So we skip one term for each header.
   let lists = 0;
   while (
     lists < 2 &&

@@ -32,7 +32,7 @@ export class CallTracing {
   readonly #context: () => RouterContext;
   readonly #tracer: Tracer;
   readonly #open = new Set<Call>();
-  /** The traced calls that have no monitor to be kept on, by their caller's cluster and the `referenceNumbers` there. */
+  /** Traced calls whose caller has no monitor, keyed by the caller's cluster and then by the call's `referenceNumbers`. */
   readonly #unmonitored = new Map<BridgedCluster, Map<string, Call>>();
   /**
    * For each connection to another bridge, when we last sent a label (`#labelSentAt`) and when we last received a label

@@ -82,7 +82,7 @@ export class Calls implements CallObserver {
     );
   }
 
-  /** Starts a call, unless its caller has no monitor or is still waiting for another answer with the same reference. */
+  /** Starts counting a call. Returns undefined if the caller has no monitor, or if that monitor already has a call in flight. */
   #start(delivery: Delivery, ref: Reference): Call | undefined {
     const { source, signal, route } = delivery;
     const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;

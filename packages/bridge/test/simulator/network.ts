@@ -25,9 +25,15 @@ export const network = {
 };
 
 export function resetNetwork(jitter: number): void {
-  for (const all of [network.servers, network.ports, network.sockets, network.wires, network.acceptors])
+  for (const all of [
+    network.servers,
+    network.ports,
+    network.sockets,
+    network.wires,
+    network.acceptors,
+    network.frozen,
+  ])
     all.clear();
-  network.frozen.clear();
   Object.assign(network, { lastPort: 20_000, jitter });
 }
 

@@ -76,7 +76,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .addOption(logFormat())
     .action(
       runs(async () => {
-        // Loading the bridge's code would already make the young generation grow.
+        // Limit V8's young generation before importing the bridge, because the import alone would make it grow.
         (await import("./heap-growth.ts")).limitYoungGeneration();
         return (await import("./commands/run.ts")).run;
       }),

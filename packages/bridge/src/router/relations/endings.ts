@@ -119,7 +119,8 @@ function fire(
   const queuedBefore = frames.newest;
   connection.signals.down(other, own as Pid, ref!, reason, sender, hasExited && !isName);
   if (!isName) return;
-  // A DOWN that waits behind a large message holds back only the signals of its own node, and the name may move to another.
+  // If the DOWN had to wait behind a large message, signals from other nodes could pass it. One of those nodes may take
+  // over the name, so we send everything that is waiting now.
   if (frames.newest !== queuedBefore) frames.flush();
   markForAllMirrors(cluster, connection);
 }

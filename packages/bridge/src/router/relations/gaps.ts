@@ -44,11 +44,14 @@ export function reportGap(context: RouterContext, delivery: Delivery, reason: Re
   pending?.add(pair);
   const end = (relation: Relation, ofSender: Connection, isInTurn: boolean): void => {
     // The sender may have exited since it sent the message. Its own reason would then hide the loss.
-    if (relation.exit?.from === ofSender) relation.exit.loss ??= reason;
-    // The end of a lost relation waits behind the sender's last messages. It may move forward in that queue, but never back.
-    else if (isInTurn && relation.state === "lost" && ofSender.closeReason !== undefined)
-      breakRelation(context, relation, reason, "end");
-    else breakRelation(context, relation, reason, "drop");
+    if (relation.exit?.from === ofSender) {
+      relation.exit.loss ??= reason;
+      return;
+    }
+    // If the sender's node has disconnected, the DOWN is already queued behind its last messages. It may move up to the
+    // dropped message's place in that queue, but moving it to the back could cause a deadlock.
+    const movesUp = isInTurn && relation.state === "lost" && ofSender.closeReason !== undefined;
+    breakRelation(context, relation, reason, movesUp ? "end" : "drop");
   };
   const endRelations = (isInTurn: boolean): void => {
     const receiving = connectionsOf(direction.to, node);

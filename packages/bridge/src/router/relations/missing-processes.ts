@@ -44,8 +44,8 @@ export class MissingProcesses {
     const monitor = message.envelope.request;
     const address = monitor && this.#monitors.get(referenceNumbers(monitor));
     const { to } = message.signal;
-    // A message to any other process only mentions the monitor. Names are not compared, because another site's
-    // `orders@node` is read as `orders` once that node has been announced.
+    // A message to another pid is not the request, even if it contains the reference. Names are not compared,
+    // because another site's `orders@node` is read as `orders` once that node has been announced.
     return address instanceof Atom ? to instanceof Atom : address !== undefined && equals(address, to!);
   }
 }
