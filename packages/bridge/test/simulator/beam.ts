@@ -169,8 +169,10 @@ export class Beam {
     return process;
   }
 
+  /** As on a BEAM, the first word has only 18 bits. */
   reference(): Reference {
-    return new Reference(atom(this.name), this.creation, [++this.lastNumber, 7, 7]);
+    const number = ++this.lastNumber;
+    return new Reference(atom(this.name), this.creation, [number % 2 ** 18, 7 + (number >>> 18), 7]);
   }
 
   /** The connection to a node. Signals can be sent on it at once, and wait for the handshake. */

@@ -33,7 +33,7 @@ export async function measureGrowth(world: World, hours: number): Promise<number
   await world.start();
   const servers = workers.length;
   const heapAfter = async (rounds: number): Promise<number> => {
-    for (let i = 0; i < rounds; i++) {
+    for (let i = 0; i < rounds && history.violations.length === 0; i++) {
       await demandRecovery(world);
       await runFor(ROUND_MS);
       // The simulator's own records must not count.
