@@ -1,7 +1,7 @@
 import { FLAG, HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
 import { atom, encode, type Reference, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const NODES = ["billing1@billing", "billing2@billing"];
 const BOTH = { ...ROUTE, nodes: NODES };
@@ -89,6 +89,23 @@ it("a name that matches a pattern is found by its first call", async () => {
   // Without its route, the name is no longer tracked.
   await bridge.reload({ routes: [] });
   expect(bridge.router("billing").health.names.size).toBe(0);
+});
+
+it("a call waits for a node that has not answered yet, when a reload removes the last known node", async () => {
+  const nodes = [...NODES, "billing3@billing"];
+  const clusters = { shop: ["shop1"], billing: ["billing1", "billing2", "billing3"] };
+  await using two = await startTwoClusters({ clusters });
+  const { bridge } = two.clusters;
+  await found(two, "billing1");
+  here(two, "billing3");
+  const slow = two.clusters.node("billing3").connection(atom(BRIDGE))!;
+  slow.pause();
+  await bridge.reload({ routes: [{ ...ROUTE, nodes }] });
+  await bridge.reload({ routes: [{ ...ROUTE, nodes: nodes.slice(1) }] });
+  const call = two.shop1.call(ORDERS, 1);
+  await two.read();
+  slow.resume();
+  expect(await call).toBe(atom("billing3"));
 });
 
 it("a request goes to the node of its monitor, although DOWN came before it", async () => {

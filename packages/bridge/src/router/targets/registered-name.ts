@@ -65,13 +65,15 @@ interface AtNode {
   /** Whether the node has the name. Nodes that cannot be asked count as having it. */
   has: boolean;
   isLookingUp: boolean;
+  /** True until the node has answered for the first time, or signals have started to wait for that. */
+  isNew: boolean;
   /** Called when the node has said whether it has the name, or no longer can. */
   onAnswer?: () => void;
 }
 
 /** Tracks one name in one cluster. */
 export class RegisteredName {
-  /** Set while no node is known to have the name, and nodes that were just added have not answered yet. */
+  /** Set while no node is known to have the name, and some nodes have not answered yet. */
   lookup: Promise<unknown> | undefined;
   readonly #cluster: NameHost;
   readonly #name: Atom;
@@ -113,14 +115,11 @@ export class RegisteredName {
       this.#demonitor(at);
       this.#remove(at);
     }
-    const added: AtNode[] = [];
-    const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
     if (this.#cluster.creation !== 0)
       for (const node of choices.flatMap(({ nodes }) => nodes)) {
         const watcher = this.#cluster.health.watcher(node);
-        if (watcher !== undefined && !this.#nodes.has(node)) added.push(this.#add(watcher));
+        if (watcher !== undefined && !this.#nodes.has(node)) this.#add(watcher);
       }
-    if (!isSomewhere) this.#awaitAnswers(added);
     this.#askMissing();
     this.#changed();
   }
@@ -191,11 +190,14 @@ export class RegisteredName {
     return this.#choices.some((choice) => choice.covers(node));
   }
 
-  #awaitAnswers(added: readonly AtNode[]): void {
-    const { silent } = this.#cluster.health;
-    const answers = added
-      .filter(({ connection }) => canAsk(connection) && !silent.has(connection.peer))
-      .map((at) => new Promise<void>((onAnswer) => Object.assign(at, { onAnswer })));
+  /** Makes signals wait for the nodes that have never answered. Each node is waited for only once. */
+  #awaitAnswers(): void {
+    const answers: Promise<void>[] = [];
+    for (const at of this.#nodes.values()) {
+      if (!at.isNew || !canAsk(at.connection) || this.#isSilent(at)) continue;
+      at.isNew = false;
+      answers.push(new Promise((onAnswer) => Object.assign(at, { onAnswer })));
+    }
     if (answers.length === 0) return;
     const lookup = atMost(this.#context.clock, FIRST_ANSWER_MS, Promise.all([this.lookup, ...answers])).then(
       () => {
@@ -208,10 +210,10 @@ export class RegisteredName {
   #remove(at: AtNode): void {
     this.#nodes.delete(at.connection.peer);
     at.watcher.everyForName(undefined, at.poll);
-    at.onAnswer?.();
+    answered(at);
   }
 
-  #add(watcher: NodeWatcher): AtNode {
+  #add(watcher: NodeWatcher): void {
     const { connection } = watcher;
     const has = !canAsk(connection) && this.#via === undefined;
     const poll = (): Promise<void> => this.#poll(at);
@@ -223,9 +225,9 @@ export class RegisteredName {
       address: this.#name,
       has,
       isLookingUp: false,
+      isNew: true,
     };
     this.#nodes.set(connection.peer, at);
-    return at;
   }
 
   #at(connection: Connection): AtNode | undefined {
@@ -237,7 +239,7 @@ export class RegisteredName {
     const had = at.has;
     this.#demonitor(at);
     at.has = false;
-    at.onAnswer?.();
+    answered(at);
     if (!had) return;
     // The name may already be registered again, on this node or on another node.
     this.#askMissing();
@@ -298,7 +300,7 @@ export class RegisteredName {
       return true;
     } catch (error) {
       if (!isIsthmusError(error)) throw error;
-      at.onAnswer?.();
+      answered(at);
       return false;
     }
   }
@@ -329,7 +331,7 @@ export class RegisteredName {
   #find(at: AtNode): void {
     if (at.has) return;
     at.has = true;
-    at.onAnswer?.();
+    answered(at);
     this.#changed();
   }
 
@@ -346,8 +348,8 @@ export class RegisteredName {
   #changed(): void {
     this.#changedAt = this.#context.clock.now();
     const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
-    if (isSomewhere) this.#nowhereSince = undefined;
-    else this.#nowhereSince ??= this.#changedAt;
+    this.#nowhereSince = isSomewhere ? undefined : (this.#nowhereSince ?? this.#changedAt);
+    if (!isSomewhere) this.#awaitAnswers();
     for (const at of this.#nodes.values()) this.#schedule(at);
     this.#cluster.health.changed();
   }
@@ -367,6 +369,11 @@ export class RegisteredName {
  */
 function canAsk({ isBeam, peerIsBridge }: Connection): boolean {
   return isBeam && !peerIsBridge;
+}
+
+function answered(at: AtNode): void {
+  at.isNew = false;
+  at.onAnswer?.();
 }
 
 function isSamePid(pid: Pid, other: Atom | Pid): boolean {
