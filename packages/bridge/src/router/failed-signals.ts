@@ -186,10 +186,8 @@ export class FailedSignals {
     const relation = request ?? delivery.newRelation(ref);
     relation.apply("end");
     const hop = { direction, source: other, sender: to, target: source };
-    const { held, queued } = stateOf(source).relations;
-    // If the process has unlinked and linked again meanwhile, the exit signal would end the new link on its node only.
     const writeLater = (): void => {
-      if (ref !== undefined || !(held.has(relation.key) || queued.has(relation.key))) write();
+      if (ref !== undefined || relation.state === "ending") write();
     };
     notify(this.#context, hop, writeLater, 0, () => void relation.apply("written"));
   }

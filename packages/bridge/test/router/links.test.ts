@@ -152,6 +152,29 @@ it("a link that is made after a reconnection outlives the end of earlier ones", 
   expect(reasons).toEqual([atom("noconnection"), atom("gone")]);
 });
 
+it("an unlink cancels a queued exit signal, which would end the next link", async () => {
+  await using two = await startTwoClusters({ limits: { maxMessageBytes: 10_000 } });
+  const { near, far, farHere } = await pair(two, true);
+  near.link(farHere);
+  await two.settled();
+  // The exit signal for the dropped message waits with everything else that billing sends.
+  const billing = two.clusters.bridge.router("billing");
+  let release = (): void => undefined;
+  billing.settling = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  near.send(farHere, Buffer.alloc(20_000));
+  await two.read();
+  near.unlink(farHere);
+  near.link(farHere);
+  await two.read();
+  billing.settling = undefined;
+  release();
+  await two.settled();
+  far.exit(atom("gone"));
+  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
+});
+
 describe("a link that is still queued when its node reconnects", () => {
   /** Queues a link from `near` to `far`, and reconnects the shop's node. */
   async function staleLink(two: TwoClusters) {

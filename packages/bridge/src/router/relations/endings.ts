@@ -106,7 +106,8 @@ function fire(
 ): void {
   const { cluster, connection, own, other } = end;
   if (!relation.isMonitor) {
-    connection.signals.exit(other as Pid, own as Pid, reason, token);
+    const hasUnlinked = connection === relation.source && relation.state === "ended";
+    if (!hasUnlinked) connection.signals.exit(other as Pid, own as Pid, reason, token);
     return;
   }
   const { direction, target, to, ref } = relation;

@@ -72,7 +72,7 @@ export class ClusterLinks {
       source.signals.unlinkAck(signal.unlinkId, to, from);
     const { relations } = stateOf(source);
     const key = linkKey(from, to);
-    relations.queued.get(key)?.apply("remove");
+    relations.queued.get(key)?.apply("unlink");
     const link = relations.link(key);
     if (link === undefined) return;
     link.apply("remove");
