@@ -114,6 +114,11 @@ export class BridgedCluster implements ClusterNames {
     return name === this.self.text || this.mirrors.has(internWeakly(name));
   }
 
+  /** Whether a connection in this cluster belongs to a mirror, and not to the bridge's own node. */
+  isMirror({ localName }: Connection): boolean {
+    return localName !== this.self.text;
+  }
+
   /** The creation of the bridge's node. Until the node has started it is 0, which no pid has. */
   get creation(): number {
     return this.#node?.creation ?? 0;

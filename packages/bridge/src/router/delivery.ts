@@ -175,7 +175,7 @@ export class Delivery {
       cluster: cluster.id,
       to: this.resolved?.to.id,
       node: source.peer.text,
-      ...(source.localName === cluster.self.text ? {} : { mirror: source.localName }),
+      ...(cluster.isMirror(source) ? { mirror: source.localName } : {}),
       operation: OPERATIONS[operation] ?? signalName(signal.kind),
       target:
         calledFunction?.mfa ??

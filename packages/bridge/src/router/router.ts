@@ -54,6 +54,7 @@ import type { RouterContext } from "./context.ts";
 import { Delivery, OPERATIONS_OF } from "./delivery.ts";
 import { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
+import { markForAllMirrors } from "./flow/egress.ts";
 import { Forwarder } from "./forwarder.ts";
 import { forwardToGroup, type GroupMessage } from "./group-message.ts";
 import type { NameBudget } from "./limits/name-budget.ts";
@@ -240,7 +241,9 @@ export class Router extends BridgedCluster implements SignalRouter {
     connection.routerState = state;
     this.limits.message.applyTo(connection);
     // There can be many mirrors, so each of them asks only when it needs the answer.
-    if (connection.localName === this.self.text) void state.system.learn();
+    if (!this.isMirror(connection)) void state.system.learn();
+    // Nothing was recorded before the mirror connected, so any process may have used the bridge's connection.
+    else if (this.node.connection(connection.peer) !== undefined) state.unconfirmed.onBridge.add(undefined);
     this.health.up(connection);
   }
 
@@ -249,6 +252,8 @@ export class Router extends BridgedCluster implements SignalRouter {
     const state = stateOf(connection);
     state.barriers.lost();
     state.ownMonitors.lost();
+    // The node must now fire these monitors itself, and an answer from a mirror must not arrive before it has.
+    if (state.relations.byOwner.of().length > 0) markForAllMirrors(this, connection);
     loseRelations(this.#context, connection);
     this.#links.lost(connection);
     this.#rpc.lost(connection);

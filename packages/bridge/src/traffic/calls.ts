@@ -71,8 +71,8 @@ export class Calls implements CallObserver {
       ? call.end(outcome, sizeOf(signal), { cluster: direction.to, pid: to as Pid })
       : call?.end(outcome);
     if (this.#taps.size === 0 || (ms === undefined && !isMissing)) return;
-    const isToMirror = source.localName !== direction.from.self.text;
-    const traffic = call?.traffic ?? route?.calls ?? direction.traffic[isToMirror ? "mirror" : "pid"];
+    const traffic =
+      call?.traffic ?? route?.calls ?? direction.traffic[direction.from.isMirror(source) ? "mirror" : "pid"];
     const operation = isAnswer(outcome) ? OPERATION.REPLY : -1;
     this.#taps.see(
       traffic,

@@ -1,5 +1,5 @@
 import { atom, type Pid } from "@isthmus/etf";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 import { down } from "../router/two-clusters.ts";
 
@@ -37,4 +37,35 @@ it.each([
 
   expect((await fired).reason).toBe(atom(reason));
   expect(watcher.mailboxSize).toBe(connection === "breaks" ? 0 : 1);
+});
+
+it("a mirror's answer does not overtake a DOWN that was lost with the bridge's own connection", async () => {
+  await using all = new Loopback();
+  const bridge = await all.bridge(["shop", "billing"], {
+    routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
+    mirrors: [{ from: "shop", to: "billing", as: MIRROR, nodes: [BILLING] }],
+    limits: { maxMessageBytes: 10_000 },
+  });
+  const shop1 = await all.node("shop", "shop1@127.0.0.1");
+  const server = (await all.node("billing", BILLING)).spawn({ name: "orders" });
+  await expect.poll(() => mirroredIn("shop", bridge)).toHaveLength(1);
+  const caller = shop1.spawn();
+  const orders = { name: "orders", node: bridgeIn("shop") };
+  caller.send(orders, caller.pid);
+  const callerThere = await server.receive<Pid>();
+  server.send(callerThere, atom("first"));
+  await caller.receive();
+
+  // shop1 reads neither the DOWN for the dropped message nor the end of the connection.
+  const onDown = vi.fn();
+  caller.monitor(orders, { onDown });
+  shop1.connection(atom(orders.node))!.pause();
+  caller.send(orders, Buffer.alloc(20_000));
+  caller.send(orders, atom("flush"));
+  await server.receive();
+  bridge.node("shop").disconnect(shop1.name);
+  server.send(callerThere, atom("flushed"));
+
+  expect(await caller.receive()).toBe(atom("flushed"));
+  expect(onDown).toHaveBeenCalled();
 });

@@ -1,13 +1,12 @@
 // Chooses which of our connections a signal is sent on, and what the signal must wait for first.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
-import { Pid } from "@isthmus/etf";
+import { type Atom, Pid } from "@isthmus/etf";
 import type { RemoteNode } from "../../identity/creation-map.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import { stateOf } from "../state-of.ts";
-import { atMost } from "./at-most.ts";
-import type { FlowControl } from "./flow-control.ts";
+import { atMost, SETTLE_MS } from "./at-most.ts";
 import type { Confirmation, Sender, Wait } from "./signal-queue.ts";
 
 /** How often a task that waits for a confirmation checks that the node is still reading. */
@@ -54,16 +53,18 @@ export interface Hop {
  */
 export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;
-  const own = direction.to.node.connection(target.peer);
-  let asked: { readonly answer: Promise<void>; readonly flowControl: FlowControl }[] | undefined;
+  const { to } = direction;
+  let asked: { readonly answer: Promise<void>; readonly other: Connection | undefined }[] | undefined;
   for (const mirror of mirrorsOf(hop)) {
     const connection = mirror.connection(target.peer);
-    const other = connection === target ? own : connection;
-    if (connection === undefined || other === undefined) continue;
-    const [{ unconfirmed }, state] = [stateOf(connection), stateOf(other)];
-    const senders = other === own ? unconfirmed.onBridge : unconfirmed.onMirror;
-    const answer = senders.confirm(sender, other, state.barriers);
-    if (answer !== undefined) asked = [...(asked ?? []), { answer, flowControl: state.flowControl }];
+    if (connection === undefined) continue;
+    const { onBridge, onMirror } = stateOf(connection).unconfirmed;
+    const answer =
+      connection === target
+        ? onBridge.confirm(sender, () => confirmOnBridge(context, to, target.peer))
+        : onMirror.confirm(sender, () => to.confirmed(connection));
+    const other = connection === target ? to.node.connection(target.peer) : connection;
+    if (answer !== undefined) asked = [...(asked ?? []), { answer, other }];
   }
   if (asked === undefined) return undefined;
   let isConfirmed = false;
@@ -71,9 +72,22 @@ export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation |
     isConfirmed = true;
   });
   return () => {
-    const isDraining = (): boolean => asked.some(({ flowControl }) => flowControl.isDraining);
+    const isDraining = (): boolean =>
+      asked.some(({ other }) => other !== undefined && stateOf(other).flowControl.isDraining);
     return isConfirmed ? undefined : waitForAnswer(context, answers, isDraining());
   };
+}
+
+/**
+ * Waits until a node has read what the bridge's own node has sent to it. If that connection has closed, a DOWN on it may
+ * have been lost. The node fires the monitor itself when it notices the closure, and a new handshake makes sure that it has.
+ */
+async function confirmOnBridge({ clock }: RouterContext, cluster: BridgedCluster, peer: Atom): Promise<void> {
+  const { node } = cluster;
+  const own = node.connection(peer);
+  if (own !== undefined) await cluster.confirmed(own);
+  if (node.connection(peer) === undefined)
+    await atMost(clock, SETTLE_MS, new Promise((resolve) => node.whenConnected(peer, resolve)));
 }
 
 /**
@@ -101,10 +115,10 @@ export function markWritten(hop: Hop): void {
  * Keeps the signals of every mirror from overtaking what was just written to a node. After the DOWN for an exported
  * name, the caller's next answer may come from any node.
  */
-export function markForAllMirrors({ self, mirrors }: BridgedCluster, { localName, peer }: Connection): void {
-  if (localName !== self.text) return;
-  for (const mirror of mirrors.values()) {
-    const connection = mirror.connection(peer);
+export function markForAllMirrors(cluster: BridgedCluster, written: Connection): void {
+  if (cluster.isMirror(written)) return;
+  for (const mirror of cluster.mirrors.values()) {
+    const connection = mirror.connection(written.peer);
     if (connection !== undefined) stateOf(connection).unconfirmed.onBridge.add(undefined);
   }
 }

@@ -7,9 +7,7 @@
 // switches connections, it waits for a barrier on the old connection. A process that stays on one connection never
 // waits.
 
-import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
-import type { Barriers } from "./barriers.ts";
 import type { Sender } from "./signal-queue.ts";
 
 /**
@@ -25,27 +23,26 @@ function bitsOf(sender: Sender): number {
 /** The processes whose signals on one connection may not have been read yet. */
 class Senders {
   /** The processes that have written since the last barrier was sent. */
-  #recent: number;
+  #recent = 0;
   /** The processes whose signals are covered by a barrier that has not been answered yet. */
   #asked = 0;
   #answer: Promise<void> | undefined;
-
-  constructor(recent: number) {
-    this.#recent = recent;
-  }
 
   add(sender: Sender): void {
     // If the sender is a name, the signal is a DOWN. That process has exited, so it needs no tracking.
     if (sender === undefined || sender instanceof Pid) this.#recent |= bitsOf(sender);
   }
 
-  /** @returns undefined when everything that `sender` has written is known to have been read */
-  confirm(sender: Sender, connection: Connection, barriers: Barriers): Promise<void> | undefined {
+  /**
+   * @param sendBarrier resolves when nothing that has been written so far can arrive any more
+   * @returns undefined when that is already known for everything that `sender` has written
+   */
+  confirm(sender: Sender, sendBarrier: () => Promise<void>): Promise<void> | undefined {
     const bits = bitsOf(sender);
     if ((this.#recent & bits) === 0) return (this.#asked & bits) === 0 ? undefined : this.#answer;
     this.#asked |= this.#recent;
     this.#recent = 0;
-    const answer = barriers.reached(connection).then(() => {
+    const answer = sendBarrier().then(() => {
       if (this.#answer === answer) this.#asked = 0;
     });
     this.#answer = answer;
@@ -58,7 +55,6 @@ class Senders {
  * bridge's own node.
  */
 export class Unconfirmed {
-  readonly onMirror = new Senders(0);
-  /** Nothing was recorded before the mirror connected, so any process may have used the bridge's connection. */
-  readonly onBridge = new Senders(EVERYONE);
+  readonly onMirror = new Senders();
+  readonly onBridge = new Senders();
 }

@@ -334,7 +334,7 @@ function isOfLaterRun(
   target: Connection,
   started: Signal["result"],
 ): boolean {
-  if (source.localName === direction.from.self.text || !(started instanceof Pid)) return false;
+  if (!direction.from.isMirror(source) || !(started instanceof Pid)) return false;
   const { translator } = direction.to.direction(direction.from);
   return translator.entry(target.peer, started.creation)?.word !== source.localCreation;
 }

@@ -41,14 +41,18 @@ export class NodeHealth {
   readonly listeners = new Set<() => void>();
   /** Used only for a cluster at another site. */
   remoteList: RemoteList = { has: () => undefined, isSilent: () => false };
-  readonly #cluster: { readonly id: string; readonly self: Atom; readonly node: HiddenNode };
+  readonly #cluster: {
+    readonly id: string;
+    readonly node: HiddenNode;
+    isMirror(connection: Connection): boolean;
+  };
   readonly #context: HealthContext;
   readonly #watched = new Map<Connection, Watched>();
   /** By the cluster that calls. */
   readonly #wanted = new Map<string, Record<keyof WantedNodes, readonly Pattern[]>>();
 
   constructor(
-    cluster: { readonly id: string; readonly self: Atom; readonly node: HiddenNode },
+    cluster: { readonly id: string; readonly node: HiddenNode; isMirror(connection: Connection): boolean },
     context: HealthContext,
   ) {
     this.#cluster = cluster;
@@ -78,7 +82,8 @@ export class NodeHealth {
     const watched = { watcher, silence, connectedAt: this.#context.clock.now() };
     this.#watched.set(connection, watched);
     this.#configure(watched);
-    if (!this.#isOwn(connection)) return;
+    // Only the bridge's own node asks questions.
+    if (this.#cluster.isMirror(connection)) return;
     for (const name of this.names) name.up(watcher);
     this.changed();
   }
@@ -98,11 +103,6 @@ export class NodeHealth {
     for (const listener of this.listeners) listener();
   }
 
-  /** Only the bridge's own node asks questions. Its mirrors do not. */
-  #isOwn({ localName }: Connection): boolean {
-    return localName === this.#cluster.self.text;
-  }
-
   #configure({ watcher, silence, connectedAt }: Watched): void {
     const { connection } = watcher;
     const { plan } = this.#context.policy;
@@ -113,8 +113,9 @@ export class NodeHealth {
       ({ from, to }) => to === this.#cluster.id && (plan.pool !== undefined || plan.bridges.has(from)),
     );
     const isServing = connection.peerIsBridge || maySubscribe || isWanted("serving");
-    silence.configure(plan.silentAfterMs, isServing, this.#isOwn(connection));
-    if (this.#isOwn(connection) && isWanted("booting")) this.phases.add(watcher, connectedAt);
+    const isOwn = !this.#cluster.isMirror(connection);
+    silence.configure(plan.silentAfterMs, isServing, isOwn);
+    if (isOwn && isWanted("booting")) this.phases.add(watcher, connectedAt);
     else this.phases.remove(watcher);
   }
 
