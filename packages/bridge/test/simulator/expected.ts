@@ -24,17 +24,21 @@ export function verdictOf(sent: Sent, history: History, topology: Topology): Ver
       routings.slice(i).map((routing) => verdictUnder({ ...routing, routes }, sent, topology)),
     ),
   );
-  if (losesNode(sent, routings, topology)) verdicts.add("denied");
+  if (losesNode(sent, routings, history, topology)) verdicts.add("denied");
   return verdicts.size === 1 ? [...verdicts][0] : "maybe";
 }
 
-/** Whether a reload has taken a node out of the signal's route. The signal is denied if it was still queued for that node. */
-function losesNode({ from, to }: Sent, routings: Routing[], topology: Topology): boolean {
+/** Whether a reload has taken a node out of the signal's route while signals were queued for it. Those are denied. */
+function losesNode({ from, to }: Sent, routings: Routing[], history: History, topology: Topology): boolean {
   if (to.name === undefined || !isBridge(to.node.text)) return false;
   const lists = routings.map((routing) =>
     nodesOf(routing, topology, from.process.node.name, to.name.text).map(({ node }) => node),
   );
-  return lists.some((nodes, i) => i > 0 && lists[i - 1].some((node) => !nodes.includes(node)));
+  return routings.some((routing, i) =>
+    history.queuedAtReload
+      .get(routing)
+      ?.some((node) => lists[i - 1]?.includes(node) && !lists[i].includes(node)),
+  );
 }
 
 function verdictUnder(routing: Routing, sent: Sent, { isTrusted, allowsExit }: Topology): Verdict {

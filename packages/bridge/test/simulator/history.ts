@@ -68,6 +68,8 @@ export class History {
   readonly broadcasts: Broadcast[] = [];
   /** Each routing, with the steps between which a bridge may have used it. */
   readonly routings: { routing: Routing; from: number; until: number }[] = [];
+  /** For each routing, the nodes for which signals were queued when a bridge applied it. */
+  readonly queuedAtReload = new Map<Routing, string[]>();
   /** The messages that the bridges have logged. */
   readonly logged = new Set<string>();
   /** Violations that were noticed as they happened. */

@@ -1,7 +1,8 @@
 // One bridge process: it starts, reloads, stops, crashes or is cut off.
 import { startBridge } from "@isthmus/bridge";
+import { atom } from "@isthmus/etf";
 import { network } from "./network.ts";
-import { bridgeName, clusterOf } from "./topology.ts";
+import { bridgeName, CLUSTERS, clusterOf, otherCluster } from "./topology.ts";
 import type { World } from "./world.ts";
 
 export class Replica {
@@ -32,6 +33,27 @@ export class Replica {
     };
     const logger = { debug: () => undefined, info: log, warn: log, error: log };
     this.bridge = await startBridge({ ...this.#options, logger });
+    for (const id of CLUSTERS)
+      this.#recordQueues(this.bridge.router(id), this.bridge.router(otherCluster(id)));
+  }
+
+  /** Tells the checker which nodes have queued signals at the moment when a reload takes effect. */
+  #recordQueues(router, to): void {
+    const { history, topology } = this.#world;
+    const configure = router.configure.bind(router);
+    router.configure = () => {
+      const { queues } = router.direction(to);
+      const senders = [
+        ...topology.nodes[router.id].map(atom),
+        ...router.connections().map(({ peer }) => peer),
+      ];
+      const queued = topology.nodes[to.id].filter((node) =>
+        senders.some((one) => queues.find(one, atom(node))),
+      );
+      const known = history.queuedAtReload.get(topology.routing) ?? [];
+      history.queuedAtReload.set(topology.routing, [...known, ...queued]);
+      configure();
+    };
   }
 
   reload(): Promise<void> {
