@@ -1,7 +1,7 @@
 // The process behind `isthmus run`. It starts the admin server and the bridge, applies reloads, and shuts everything
 // down. With `high_availability`, it starts the bridge only after it has acquired the lease.
 
-import { setImmediate } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
   type AnyBridgeOptions,
@@ -11,6 +11,7 @@ import {
   type TakeoverOptions,
 } from "@isthmus/bridge";
 import { boundedLogger, type Clock, type Logger, systemClock } from "@isthmus/wire";
+import { TURN_MS } from "@isthmus/wire/internal";
 import { problemsOf } from "./admin/problems.ts";
 import { readiness } from "./admin/readiness.ts";
 import type { Admin } from "./admin/server.ts";
@@ -225,9 +226,9 @@ class RunningDaemon implements Daemon {
     const before = this.#config;
     const config = await this.#options.load({ onRead });
     const { availability } = before;
-    // Parsing a large file blocks the event loop, and so does applying it. Yield between the two steps to let the
-    // bridge forward messages.
-    await setImmediate();
+    // Checking a large file blocks the event loop, and so do applying it and logging its warnings. A call needs more than
+    // one turn of the loop, so only a pause between these steps keeps it from waiting for several of them.
+    await sleep(TURN_MS);
     new HeapRoom(config.file).require(config.routes.length * RUNNING_ROUTE_BYTES);
     try {
       await this.#serve(config.admin);
@@ -236,6 +237,7 @@ class RunningDaemon implements Daemon {
       await this.#serve(before.admin);
       throw error;
     }
+    await sleep(TURN_MS);
     // Keep the old lease settings. The lease decides which bridge is active, so changing it needs a restart.
     this.#config = { ...config, availability };
     this.#options.onReload(config);

@@ -10,7 +10,7 @@ import {
   systemClock,
   type Timeout,
 } from "@isthmus/wire";
-import { millisecondsOf } from "@isthmus/wire/internal";
+import { millisecondsOf, TURN_MS } from "@isthmus/wire/internal";
 import { clusterLogger } from "../connections/cluster-logger.ts";
 import { dialledNodes } from "../connections/dialled-nodes.ts";
 import { IsolationWatch } from "../connections/isolation-watch.ts";
@@ -213,6 +213,7 @@ export class Bridge implements AsyncDisposable {
    */
   async reload(changes: ReloadOptions<AnyRouteOptions>, drainMs = RELOAD_DRAIN_MS): Promise<void> {
     const before = this.#plan;
+    const started = this.#clock.now();
     const removed = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
     const clusters = changes.clusters ?? this.#given.clusters;
     const options = { ...this.#given, ...removed, ...changes, clusters } as AnyBridgeOptions;
@@ -220,6 +221,9 @@ export class Bridge implements AsyncDisposable {
     if (this.#closing) return;
     try {
       const next = compilePlan(withPeople(options));
+      // With many routes, compiling and applying both block the event loop. The pause lets a call finish in between.
+      if (this.#clock.now() - started > 5 * TURN_MS)
+        await new Promise<void>((resolve) => this.#clock.after(TURN_MS, resolve));
       const stays = keptClusters(before, next);
       const stopping = [...this.#members.keys()].filter((id) => !stays.has(id));
       if (before.pool !== undefined && stopping.length > 0)
