@@ -5,8 +5,8 @@
 //   signal -> FrameWriter -> queue of parts -> stream -> operating system
 //
 // Everything that is encoded in one turn of the event loop is flushed together with `process.nextTick`, so a burst of messages costs
-// one system call. Small messages usually skip the queue. An application's large binary is written at once if the connection is
-// idle, which saves a copy (`write-through.ts`).
+// one system call. A router's busy connection also waits for the input of the other connections. Small messages usually skip the
+// queue. An application's large binary is written at once if the connection is idle, which saves a copy (`write-through.ts`).
 //
 // We write only `SIZES.writeBytes` to the stream at a time, and then wait for "drain". Meanwhile the rest of a large
 // message stays in the FrameWriter, so that signals of other processes can be sent between its fragments. Small
@@ -36,6 +36,8 @@ const TICK = Buffer.alloc(4);
  * immediately.
  */
 const TURN_STEPS = 2;
+/** A call can take this many writes between two answers: the last call's demonitor, a monitor, and the request. */
+const MAX_PROMPT_FLUSHES = 3;
 /** Sent parts are removed from the front of the queue once there are this many. */
 const MAX_SENT_PARTS = 1024;
 /**
@@ -62,6 +64,9 @@ export class Outgoing {
   /** Whether the stream copies what we write, so that we can reuse the buffer afterwards. */
   readonly #isCopied: boolean;
   #flushing = false;
+  /** How many flushes there have been since `chunksRead` last changed. */
+  #unanswered = 0;
+  #chunksRead = 0;
   /**
    * The buffers waiting to be written to the stream. Entries before index `#next` have already been written.
    */
@@ -111,7 +116,8 @@ export class Outgoing {
         if (waiting <= limits.highWaterBytes) this.#largest = 0;
         else if (waiting > limits.maxBacklogBytes + this.#largest) this.#isFull = true;
         // Write once per turn, so that everything caused by one chunk of input is sent together.
-        process.nextTick(flush);
+        if (this.#awaitsMore()) nextTurn(flush);
+        else process.nextTick(flush);
       }
       if (bytes > this.#largest) this.#largest = bytes;
       if (borrows) this.#writeThrough();
@@ -191,6 +197,17 @@ export class Outgoing {
     this.#spentBytes = 0;
     this.#countWaiting();
     for (const { done } of this.#receipts.splice(0)) done(this.#parts.connection.closeReason);
+  }
+
+  /**
+   * Whether a router keeps writing without waiting for an answer, as it does when many nodes call one server. Other
+   * connections probably have more input for this one then, and a single system call can send it all.
+   */
+  #awaitsMore(): boolean {
+    const { chunksRead, routerState } = this.#parts.connection;
+    if (chunksRead !== this.#chunksRead) this.#unanswered = 0;
+    this.#chunksRead = chunksRead;
+    return routerState !== undefined && ++this.#unanswered > MAX_PROMPT_FLUSHES;
   }
 
   #flush(): void {
