@@ -10,6 +10,7 @@ import { Unconfirmed } from "./flow/unconfirmed.ts";
 import type { NameBudget } from "./limits/name-budget.ts";
 import { OwnMonitors } from "./own-monitors.ts";
 import { MissingProcesses } from "./relations/missing-processes.ts";
+import { QueuedExits } from "./relations/queued-exits.ts";
 import type { PendingSpawn, Relation } from "./relations/relation.ts";
 import { RelationTable } from "./relations/relation-table.ts";
 import { SystemProcesses } from "./system-processes.ts";
@@ -35,6 +36,7 @@ export class ConnectionState {
   readonly missing: MissingProcesses;
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
   readonly unlinking = new Map<string, number | bigint>();
+  readonly exits = new QueuedExits();
   /** Monitors of exported names on this node, by the `referenceNumbers` of their references. */
   readonly names = new Map<string, NameMonitor>();
   readonly ownMonitors: OwnMonitors;

@@ -186,8 +186,9 @@ export class FailedSignals {
     const relation = request ?? delivery.newRelation(ref);
     relation.apply("end");
     const hop = { direction, source: other, sender: to, target: source };
+    const isWanted = ref === undefined ? stateOf(source).exits.add(watcher, address as Pid) : () => true;
     const writeLater = (): void => {
-      if (ref !== undefined || relation.state === "ending") write();
+      if (isWanted()) write();
     };
     notify(this.#context, hop, writeLater, 0, () => void relation.apply("written"));
   }

@@ -156,8 +156,24 @@ it("an unlink cancels a queued exit signal, which would end the next link", asyn
   await using two = await startTwoClusters({ limits: { maxMessageBytes: 10_000 } });
   const { near, far, farHere } = await pair(two, true);
   near.link(farHere);
+  await relinkAfterDrop(two, near, farHere);
+  far.exit(atom("gone"));
+  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
+});
+
+it("so does an unlink by the process that has not made the link", async () => {
+  const policy = [MAY_EXIT, { ...MAY_EXIT, from: ["billing"], to: ["shop"] }];
+  await using two = await startTwoClusters({ policy, limits: { maxMessageBytes: 10_000 } });
+  const { near, far, farHere, nearThere } = await pair(two, true);
+  far.link(nearThere);
+  await relinkAfterDrop(two, near, farHere);
+  far.exit(atom("gone"));
+  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
+});
+
+/** Makes the bridge drop a message. While the exit signal for that waits, the sender unlinks and links again. */
+async function relinkAfterDrop(two: TwoClusters, near: Process, farHere: Pid): Promise<void> {
   await two.settled();
-  // The exit signal for the dropped message waits with everything else that billing sends.
   const billing = two.clusters.bridge.router("billing");
   let release = (): void => undefined;
   billing.settling = new Promise<void>((resolve) => {
@@ -171,9 +187,7 @@ it("an unlink cancels a queued exit signal, which would end the next link", asyn
   billing.settling = undefined;
   release();
   await two.settled();
-  far.exit(atom("gone"));
-  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
-});
+}
 
 describe("a link that is still queued when its node reconnects", () => {
   /** Queues a link from `near` to `far`, and reconnects the shop's node. */

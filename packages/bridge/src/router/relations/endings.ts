@@ -31,8 +31,11 @@ export function breakRelation(
   // If the monitor is for a name, we do not know the pid. The DOWN then waits for all earlier signals from that node.
   const hop = hopBetween(far, near, far.own instanceof Pid ? far.own : undefined);
   const written = (): void => void relation.apply("written");
-  notify(context, hop, () => fire(relation, near, reason, undefined, false), 0, written);
-  if (relation.kind === "link") notify(context, hopBetween(near, far), () => fire(relation, far, reason));
+  const fireNear = prepareToFire(relation, near);
+  notify(context, hop, () => fireNear(reason), 0, written);
+  if (relation.kind !== "link") return;
+  const fireFar = prepareToFire(relation, far);
+  notify(context, hopBetween(near, far), () => fireFar(reason));
 }
 
 /** Forwards the DOWN or exit signal with which the node of `from` has ended a relation. */
@@ -53,8 +56,9 @@ export function forwardExit(
   // Another bridge may have ended the monitor of a living process, whose later signals must not overtake the DOWN.
   const hasExited = !(from.peerIsBridge && reportsLoss(signal));
   const hop = hopBetween(exited, remaining, hasExited || exited.own instanceof Pid ? exited.own : undefined);
+  const fire = prepareToFire(relation, remaining);
   forwardReason(context, hop, signal, relation, (reason, token) =>
-    fire(relation, remaining, reason, token, hasExited && relation.exit?.loss === undefined),
+    fire(reason, token, hasExited && relation.exit?.loss === undefined),
   );
 }
 
@@ -96,20 +100,22 @@ export function hopBetween(from: End, to: End, ...sender: [Sender?]): Hop {
   };
 }
 
-/** Writes the DOWN or exit signal to one end. */
-function fire(
+/** Returns the function that writes the DOWN or exit signal to one end, once that signal's turn has come. */
+function prepareToFire(
   relation: Relation,
   end: End,
-  reason: BodySource,
-  token?: TokenSource,
-  hasExited = false,
-): void {
+): (reason: BodySource, token?: TokenSource, hasExited?: boolean) => void {
+  if (relation.isMonitor)
+    return (reason, _, hasExited = false) => writeDown(relation, end, reason, hasExited);
+  const { connection, own, other } = end;
+  const isWanted = stateOf(connection).exits.add(own as Pid, other as Pid);
+  return (reason, token) => {
+    if (isWanted()) connection.signals.exit(other as Pid, own as Pid, reason, token);
+  };
+}
+
+function writeDown(relation: Relation, end: End, reason: BodySource, hasExited: boolean): void {
   const { cluster, connection, own, other } = end;
-  if (!relation.isMonitor) {
-    const hasUnlinked = connection === relation.source && relation.state === "ended";
-    if (!hasUnlinked) connection.signals.exit(other as Pid, own as Pid, reason, token);
-    return;
-  }
   const { direction, target, to, ref } = relation;
   const { translator } = direction.to.direction(cluster);
   // The DOWN must not overtake the messages of the monitored process, which for a name can be any process on its node.

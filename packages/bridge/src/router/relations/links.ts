@@ -70,9 +70,10 @@ export class ClusterLinks {
     // A BEAM closes the connection if it gets an acknowledgement for a pid from before its last restart.
     if (signal.unlinkId !== undefined && source.hasCreation(from.creation))
       source.signals.unlinkAck(signal.unlinkId, to, from);
-    const { relations } = stateOf(source);
+    const { relations, exits } = stateOf(source);
     const key = linkKey(from, to);
-    relations.queued.get(key)?.apply("unlink");
+    exits.cancel(from, to);
+    relations.queued.get(key)?.apply("remove");
     const link = relations.link(key);
     if (link === undefined) return;
     link.apply("remove");

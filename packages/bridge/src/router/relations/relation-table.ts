@@ -30,7 +30,7 @@ class ByProcess<Relation> {
 
 /** The links and monitors in which the processes of one connection's node take part. Only `Relation` changes it. */
 export class RelationTable<Relation> {
-  /** The relations of this node's processes with a request or exit signal in a queue, which a demonitor or unlink cancels. */
+  /** The requests of this node's processes that wait in a queue, so that a demonitor or unlink can cancel them. */
   readonly queued = new BusyMap<string, Relation>();
   /** The relations in force that this node's processes have made, by the `referenceNumbers` or `linkKey` on this node. */
   readonly held = new BusyMap<string, Relation>();

@@ -51,20 +51,18 @@ export type Event =
   | "end"
   /** The DOWN or exit signal has been written, or its receiver has disconnected. */
   | "written"
-  /** Its owner has unlinked while the request or the exit signal was in a queue. That signal could end a later link. */
-  | "unlink"
   /** It goes away without a DOWN or exit signal, for example by a demonitor. */
   | "remove";
 
 const TRANSITIONS: Readonly<Record<State, Partial<Record<Event, State>>>> = {
   new: { queue: "queued", forward: "active", spawn: "spawning", end: "ending" },
-  queued: { forward: "active", orphan: "orphaned", end: "ending", unlink: "ended", remove: "ended" },
+  queued: { forward: "active", orphan: "orphaned", end: "ending", remove: "ended" },
   orphaned: { forward: "active", remove: "ended" },
   spawning: { reply: "active", break: "ending", end: "ending", remove: "ended" },
   active: { disconnect: "lost", drop: "ending", break: "ending", end: "ending", remove: "ended" },
   // Its DOWN is already queued. Queueing it again could put it behind an answer that is waiting for it (`earlierDowns`).
   lost: { end: "ending", remove: "ended" },
-  ending: { written: "ended", unlink: "ended" },
+  ending: { written: "ended" },
   ended: {},
 };
 
@@ -200,8 +198,7 @@ export class Relation implements NearSide, FarSide {
     this.state = after;
     const { relations } = stateOf(this.source);
     if (before === "new") relations.byOwner.add(this.watcher, this);
-    if (this.#isQueued(before) !== this.#isQueued(after))
-      this.#record(relations.queued, this.key, this.#isQueued(after));
+    if (isWaiting(before) !== isWaiting(after)) this.#record(relations.queued, this.key, isWaiting(after));
     if (isInForce(before) !== isInForce(after)) this.#setInForce(isInForce(after));
     if (this.address instanceof Atom && isAboutToFire(before) !== isAboutToFire(after))
       this.direction.from.firingNames += isAboutToFire(after) ? 1 : -1;
@@ -230,11 +227,6 @@ export class Relation implements NearSide, FarSide {
     const near = { cluster: from, connection: this.source, own: this.watcher, other: this.address };
     const far = { cluster: to, connection: this.target, own: this.to, other: this.watcherThere };
     return connection === this.source ? [near, far] : [far, near];
-  }
-
-  /** Whether a demonitor or unlink has a queued signal to cancel. A late DOWN is harmless, because its reference is never used again. */
-  #isQueued(state: State): boolean {
-    return isWaiting(state) || (state === "ending" && !this.isMonitor);
   }
 
   #setInForce(isOn: boolean): void {
