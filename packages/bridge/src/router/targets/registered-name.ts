@@ -73,7 +73,7 @@ interface AtNode {
 
 /** Tracks one name in one cluster. */
 export class RegisteredName {
-  /** Set while no node is known to have the name, and some nodes have not answered yet. */
+  /** Set until the nodes have answered, if none of them was known to have the name when they were chosen. */
   lookup: Promise<unknown> | undefined;
   readonly #cluster: NameHost;
   readonly #name: Atom;
@@ -120,6 +120,7 @@ export class RegisteredName {
         const watcher = this.#cluster.health.watcher(node);
         if (watcher !== undefined && !this.#nodes.has(node)) this.#add(watcher);
       }
+    if (![...this.#nodes.values()].some(({ has }) => has)) this.#awaitAnswers();
     this.#askMissing();
     this.#changed();
   }
@@ -348,8 +349,8 @@ export class RegisteredName {
   #changed(): void {
     this.#changedAt = this.#context.clock.now();
     const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
-    this.#nowhereSince = isSomewhere ? undefined : (this.#nowhereSince ?? this.#changedAt);
-    if (!isSomewhere) this.#awaitAnswers();
+    if (isSomewhere) this.#nowhereSince = undefined;
+    else this.#nowhereSince ??= this.#changedAt;
     for (const at of this.#nodes.values()) this.#schedule(at);
     this.#cluster.health.changed();
   }
