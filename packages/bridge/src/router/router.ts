@@ -242,8 +242,6 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.limits.message.applyTo(connection);
     // There can be many mirrors, so each of them asks only when it needs the answer.
     if (!this.isMirror(connection)) void state.system.learn();
-    // Nothing was recorded before the mirror connected, so any process may have used the bridge's connection.
-    else if (this.node.connection(connection.peer) !== undefined) state.unconfirmed.onBridge.add(undefined);
     this.health.up(connection);
   }
 

@@ -1,4 +1,4 @@
-import { atom, type Pid } from "@isthmus/etf";
+import { atom, ImproperList, type Pid, type Reference, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
 import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 import { down } from "../router/two-clusters.ts";
@@ -39,7 +39,10 @@ it.each([
   expect(watcher.mailboxSize).toBe(connection === "breaks" ? 0 : 1);
 });
 
-it("a mirror's answer does not overtake a DOWN that was lost with the bridge's own connection", async () => {
+it.each([
+  ["waits for a DOWN that was lost with the bridge's own connection", true],
+  ["does not reconnect a node that the bridge no longer dials", false],
+])("a mirror's answer %s", async (_, isDialed) => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
@@ -47,6 +50,7 @@ it("a mirror's answer does not overtake a DOWN that was lost with the bridge's o
     limits: { maxMessageBytes: 10_000 },
   });
   const shop1 = await all.node("shop", "shop1@127.0.0.1");
+  bridge.router("shop").dials = () => isDialed;
   const server = (await all.node("billing", BILLING)).spawn({ name: "orders" });
   await expect.poll(() => mirroredIn("shop", bridge)).toHaveLength(1);
   const caller = shop1.spawn();
@@ -67,5 +71,26 @@ it("a mirror's answer does not overtake a DOWN that was lost with the bridge's o
   server.send(callerThere, atom("flushed"));
 
   expect(await caller.receive()).toBe(atom("flushed"));
-  expect(onDown).toHaveBeenCalled();
+  expect(onDown).toHaveBeenCalledTimes(isDialed ? 1 : 0);
+  expect(bridge.node("shop").nodes()).toHaveLength(isDialed ? 1 : 0);
+});
+
+it("a call fails if its answer is dropped at a mirror that has started after the call's monitor", async () => {
+  await using all = new Loopback();
+  const routes = [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }];
+  const bridge = await all.bridge(["shop", "billing"], { routes, limits: { maxMessageBytes: 10_000 } });
+  const caller = (await all.node("shop", "shop1@127.0.0.1")).spawn();
+  const server = (await all.node("billing", BILLING)).spawn({ name: "orders" });
+  const orders = { name: "orders", node: bridgeIn("shop") };
+  const ref = caller.monitor(orders);
+  await expect.poll(() => bridge.status().relations).toBe(1);
+  await bridge.reload({ routes, mirrors: [{ from: "billing", to: "shop", as: "{name}_m@127.0.0.1" }] });
+  await expect.poll(() => mirroredIn("billing", bridge)).toHaveLength(1);
+
+  caller.send(orders, tuple(atom("$gen_call"), tuple(caller.pid, new ImproperList([atom("alias")], ref)), 0));
+  const [, tag] = ((await server.receive<Tuple>()).elements[1] as Tuple).elements as [Pid, ImproperList];
+  expect((tag.tail as Reference).node.text).toBe("shop1_m@127.0.0.1");
+  server.send(tag.tail as Reference, tuple(tag, Buffer.alloc(20_000)));
+
+  expect((await caller.receive<Tuple>()).elements.at(-1)).toBe(atom("system_limit"));
 });

@@ -80,13 +80,14 @@ export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation |
 
 /**
  * Waits until a node has read what the bridge's own node has sent to it. If that connection has closed, a DOWN on it may
- * have been lost. The node fires the monitor itself when it notices the closure, and a new handshake makes sure that it has.
+ * have been lost. The node fires the monitor itself when it notices the closure, and a new handshake makes it notice. So
+ * this also waits a little for one attempt to connect, unless the node is not one that the bridge dials.
  */
 async function confirmOnBridge({ clock }: RouterContext, cluster: BridgedCluster, peer: Atom): Promise<void> {
   const { node } = cluster;
   const own = node.connection(peer);
   if (own !== undefined) await cluster.confirmed(own);
-  if (node.connection(peer) === undefined)
+  if (node.connection(peer) === undefined && cluster.dials(peer.text))
     await atMost(clock, SETTLE_MS, new Promise((resolve) => node.whenConnected(peer, resolve)));
 }
 

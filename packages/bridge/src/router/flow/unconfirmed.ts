@@ -23,10 +23,14 @@ function bitsOf(sender: Sender): number {
 /** The processes whose signals on one connection may not have been read yet. */
 class Senders {
   /** The processes that have written since the last barrier was sent. */
-  #recent = 0;
+  #recent: number;
   /** The processes whose signals are covered by a barrier that has not been answered yet. */
   #asked = 0;
   #answer: Promise<void> | undefined;
+
+  constructor(recent: number) {
+    this.#recent = recent;
+  }
 
   add(sender: Sender): void {
     // If the sender is a name, the signal is a DOWN. That process has exited, so it needs no tracking.
@@ -55,6 +59,7 @@ class Senders {
  * bridge's own node.
  */
 export class Unconfirmed {
-  readonly onMirror = new Senders();
-  readonly onBridge = new Senders();
+  readonly onMirror = new Senders(0);
+  /** Nothing was recorded before the mirror connected, so any process may have used the bridge's connection. */
+  readonly onBridge = new Senders(EVERYONE);
 }
