@@ -237,10 +237,10 @@ class RunningDaemon implements Daemon {
       await this.#serve(before.admin);
       throw error;
     }
-    await sleep(TURN_MS);
     // Keep the old lease settings. The lease decides which bridge is active, so changing it needs a restart.
     this.#config = { ...config, availability };
     this.#options.onReload(config);
+    await sleep(TURN_MS);
     this.#activated();
     this.#warnOfLogMode();
     const isSameLease = config.availability?.fingerprint === availability?.fingerprint;

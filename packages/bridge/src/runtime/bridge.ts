@@ -70,6 +70,8 @@ export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
 
 const START = Symbol("start");
 const RELOAD_DRAIN_MS = 10_000;
+/** A reload pauses before it applies a plan that took longer than this to compile. */
+const SLOW_COMPILE_MS = 10;
 
 /** Copies the pairs, which a reload may keep, so that mutating the options later cannot change who is trusted. */
 function kept(options: AnyBridgeOptions): AnyBridgeOptions {
@@ -222,8 +224,9 @@ export class Bridge implements AsyncDisposable {
     try {
       const next = compilePlan(withPeople(options));
       // With many routes, compiling and applying both block the event loop. The pause lets a call finish in between.
-      if (this.#clock.now() - started > 5 * TURN_MS)
-        await new Promise<void>((resolve) => this.#clock.after(TURN_MS, resolve));
+      if (this.#clock.now() - started > SLOW_COMPILE_MS)
+        await new Promise<void>((resolve) => this.#clock.after(TURN_MS, resolve, { keepAlive: true }));
+      if (this.#closing) return;
       const stays = keptClusters(before, next);
       const stopping = [...this.#members.keys()].filter((id) => !stays.has(id));
       if (before.pool !== undefined && stopping.length > 0)

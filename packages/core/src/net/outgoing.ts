@@ -5,8 +5,9 @@
 //   signal -> FrameWriter -> queue of parts -> stream -> operating system
 //
 // Everything that is encoded in one turn of the event loop is flushed together with `process.nextTick`, so a burst of messages costs
-// one system call. A router's busy connection also waits for the input of the other connections. Small messages usually skip the
-// queue. An application's large binary is written at once if the connection is idle, which saves a copy (`write-through.ts`).
+// one system call. If a router keeps writing to a connection that does not answer, the flush waits for `setImmediate`, so that input
+// from other connections joins the same write. Small messages usually skip the queue. An application's large binary is written at once
+// if the connection is idle, which saves a copy (`write-through.ts`).
 //
 // We write only `SIZES.writeBytes` to the stream at a time, and then wait for "drain". Meanwhile the rest of a large
 // message stays in the FrameWriter, so that signals of other processes can be sent between its fragments. Small
