@@ -105,6 +105,8 @@ export class Forwarder {
       if (progress !== true || target === undefined) return progress;
       if (isBroadcastToSite(delivery) && target.blocked)
         return waitForBacklog(this.#context, stateOf(target).flowControl.isDraining);
+      const answer = delivery.route?.findAddress(target.peer);
+      if (answer !== undefined) return { reason: "node", until: answer };
       const known = this.#authorizer.prepare(delivery, target);
       if (known !== true) return known;
       const copied = copyBody(this.#context, delivery, target);
@@ -258,7 +260,7 @@ export class Forwarder {
     const { signals } = target;
     if (mirrored?.names !== undefined && delivery.to instanceof Atom)
       delivery.to = mirrored.names.of(delivery.to);
-    if (delivery.route !== undefined) delivery.to = delivery.route.address;
+    delivery.to = delivery.route?.address ?? delivery.to;
     const { to } = delivery;
     const sender = from instanceof Pid ? translator.pid(from) : undefined;
     if (to instanceof Atom) stateOf(target).budget.charge(delivery.cluster, source.peer, to);

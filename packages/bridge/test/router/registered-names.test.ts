@@ -142,3 +142,17 @@ it("a non-BEAM node counts as having the name", async () => {
   two.shop1.send(ORDERS, atom("hello"));
   expect((await old.next()).body).toBe(atom("hello"));
 });
+
+it("a call to a global name waits until a node that has just connected has been asked for it", async () => {
+  await using two = await startTwoClusters({
+    routes: [{ ...ROUTE, name: "{global, orders}", as: "orders" }],
+  });
+  two.billing1.processes.expose({ "global:whereis_name/1": () => two.orders.pid });
+  await found(two, "billing1");
+  const release = two.holdBilling();
+  await found(two);
+  const call = two.shop1.call(ORDERS, 1);
+  await two.read();
+  release();
+  expect(await call).toBe(1);
+});

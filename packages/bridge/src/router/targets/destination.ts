@@ -1,8 +1,14 @@
 import type { Connection } from "@isthmus/core";
-import type { Atom, Pid, Reference } from "@isthmus/etf";
+import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
 import type { Traffic } from "../../traffic/traffic.ts";
 import type { BridgedCluster } from "../cluster.ts";
 import type { Bindings } from "./bindings.ts";
+
+/**
+ * A name that is never registered. Signals for an unregistered via name are sent here, so that the node answers
+ * monitors with `noproc`.
+ */
+const UNREGISTERED = atom("isthmus_unregistered");
 
 /** What a destination needs from the route that chose it. */
 export interface DestinationOwner {
@@ -15,6 +21,13 @@ export interface DestinationOwner {
   readonly binds: boolean;
 }
 
+/** What a destination needs from `RegisteredName`. */
+interface NameOnNodes {
+  missing(connection: Connection): void;
+  firstAnswer(node: Atom): Promise<unknown> | undefined;
+  pidAt(node: Atom): Pid | undefined;
+}
+
 /** What a destination needs from its target. */
 export interface DestinationTarget {
   readonly cluster: BridgedCluster;
@@ -25,7 +38,7 @@ export interface DestinationTarget {
   readonly calls: Traffic;
   readonly isRule: boolean;
   readonly owner: DestinationOwner | undefined;
-  readonly registered: { missing(connection: Connection): void } | undefined;
+  readonly registered: NameOnNodes | undefined;
 }
 
 /** The result of routing a name or function: one target on one node. Destinations are cached, so routing allocates nothing. */
@@ -38,14 +51,14 @@ export class Destination {
   readonly name: Atom;
   /** Undefined if the target has no node that could take the signal. */
   readonly node: Atom | undefined;
-  /** Where signals are sent on that node. For a `global` or via name this is a pid. */
-  readonly address: Atom | Pid;
+  /** Where signals are sent on that node. For a `global` or via name this is a pid, and undefined until that is known. */
+  address: Atom | Pid | undefined;
   /** Counts messages and denials. Undefined for an `rpc` rule, whose messages count under `(rpc)`. */
   readonly traffic: Traffic | undefined;
   /** Counts durations and failures. */
   readonly calls: Traffic;
 
-  constructor(target: DestinationTarget, node: Atom | undefined, address: Atom | Pid) {
+  constructor(target: DestinationTarget, node: Atom | undefined, address: Atom | Pid | undefined) {
     this.target = target;
     this.cluster = target.cluster;
     this.as = target.as;
@@ -54,6 +67,18 @@ export class Destination {
     this.address = address;
     this.calls = target.calls;
     this.traffic = target.isRule ? undefined : target.calls;
+  }
+
+  /**
+   * Sets the address once the node is connected. It never changes afterwards, so a call's request follows its monitor.
+   * @returns a promise while a node that has just connected has not said which process has the name
+   */
+  findAddress(node: Atom): Promise<unknown> | undefined {
+    if (this.address !== undefined) return undefined;
+    const { registered } = this.target;
+    const answer = registered?.firstAnswer(node);
+    if (answer === undefined) this.address = registered?.pidAt(node) ?? UNREGISTERED;
+    return answer;
   }
 
   /** Binds a caller to this destination until its monitor `ref` is released. */

@@ -10,7 +10,6 @@ import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError } from "@isthmus/wire";
 import type { ViaName } from "../../plan/via-name.ts";
-import { atMost } from "../flow/at-most.ts";
 import { stateOf } from "../state-of.ts";
 import type { NodeChoice } from "./node-choice.ts";
 import type { NodeWatcher } from "./node-watcher.ts";
@@ -65,10 +64,11 @@ interface AtNode {
   /** Whether the node has the name. Nodes that cannot be asked count as having it. */
   has: boolean;
   isLookingUp: boolean;
-  /** True until the node has answered for the first time, or signals have started to wait for that. */
+  /** True until the node has said whether it has the name, no longer can, or has taken too long. */
   isNew: boolean;
-  /** Called when the node has said whether it has the name, or no longer can. */
-  onAnswer?: () => void;
+  /** These two are set while signals wait for that. */
+  answer?: Promise<void> | undefined;
+  onAnswer?: (() => void) | undefined;
 }
 
 /** Tracks one name in one cluster. */
@@ -128,6 +128,20 @@ export class RegisteredName {
   /** Whether a node is connected and has the name. */
   has(node: Atom): boolean {
     return this.#nodes.get(node)?.has === true;
+  }
+
+  /** Returns a promise until a node has answered for the first time, or has had long enough to do so. */
+  firstAnswer(node: Atom): Promise<unknown> | undefined {
+    const at = this.#nodes.get(node);
+    if (at?.isNew !== true || !canAsk(at.connection) || this.#isSilent(at)) return undefined;
+    at.answer ??= new Promise<void>((resolve) => {
+      const timer = this.#context.clock.after(FIRST_ANSWER_MS, () => answered(at));
+      at.onAnswer = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+    return at.answer;
   }
 
   /** The process that has a via name on this node. */
@@ -191,20 +205,13 @@ export class RegisteredName {
     return this.#choices.some((choice) => choice.covers(node));
   }
 
-  /** Makes signals wait for the nodes that have never answered. Each node is waited for only once. */
+  /** Makes signals wait for the nodes that have never answered. */
   #awaitAnswers(): void {
-    const answers: Promise<void>[] = [];
-    for (const at of this.#nodes.values()) {
-      if (!at.isNew || !canAsk(at.connection) || this.#isSilent(at)) continue;
-      at.isNew = false;
-      answers.push(new Promise((onAnswer) => Object.assign(at, { onAnswer })));
-    }
+    const answers = [...this.#nodes.keys()].flatMap((node) => this.firstAnswer(node) ?? []);
     if (answers.length === 0) return;
-    const lookup = atMost(this.#context.clock, FIRST_ANSWER_MS, Promise.all([this.lookup, ...answers])).then(
-      () => {
-        if (this.lookup === lookup) this.lookup = undefined;
-      },
-    );
+    const lookup = Promise.all([this.lookup, ...answers]).then(() => {
+      if (this.lookup === lookup) this.lookup = undefined;
+    });
     this.lookup = lookup;
   }
 
@@ -375,6 +382,7 @@ function canAsk({ isBeam, peerIsBridge }: Connection): boolean {
 function answered(at: AtNode): void {
   at.isNew = false;
   at.onAnswer?.();
+  at.answer = at.onAnswer = undefined;
 }
 
 function isSamePid(pid: Pid, other: Atom | Pid): boolean {

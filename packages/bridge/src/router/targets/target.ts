@@ -16,11 +16,6 @@ import type { RegisteredName } from "./registered-name.ts";
 export const RANK = { HAS: 8, ANSWERS: 4, READY: 2, CONNECTED: 1 } as const;
 const EXCLUDED = -1;
 
-/**
- * A name that is never registered. Signals for an unregistered via name are sent here, so that the node answers
- * monitors with `noproc`.
- */
-const UNREGISTERED = atom("isthmus_unregistered");
 /** In another site's list, this single entry stands for all names that the site exports through patterns. */
 const ANY_PATTERN = tuple(atom("cluster"), atom("_"));
 
@@ -126,9 +121,9 @@ export class Target implements NodeRanking {
     this.#allows = allows;
     const node = choice.pick(this);
     this.#allows = undefined;
-    const address = via === undefined ? this.name : ((node && this.registered?.pidAt(node)) ?? UNREGISTERED);
+    const address = via === undefined ? this.name : node && this.registered?.pidAt(node);
     const known = this.#destinations.get(node);
-    if (known?.address === address) return known;
+    if (known !== undefined && known.address === address) return known;
     this.#forgetDisconnected();
     const destination = new Destination(this, node, address);
     this.#destinations.set(node, destination);
