@@ -91,7 +91,7 @@ export const METRICS = {
   isthmus_cluster_forwarded_total: "Signals forwarded from this cluster to other clusters.",
   isthmus_cluster_undeliverable_total: "Signals from the cluster whose receiving process or node was gone.",
   isthmus_limit_usage: "The fraction of a limit that is in use, from 0 to 1.",
-  isthmus_over_limit_total: "Signals denied because of a limit.",
+  isthmus_over_limit_total: "Signals dropped because of a limit. They count as denied too.",
   isthmus_discovery_nodes: "The number of discovered nodes, split into connected and not connected.",
   isthmus_discovery_failed: "Whether the last discovery attempt failed.",
   isthmus_discovery_age_seconds: "Seconds since discovery last answered.",
