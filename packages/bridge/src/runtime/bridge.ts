@@ -46,6 +46,7 @@ import { Calls } from "../traffic/calls.ts";
 import { TrafficMeter } from "../traffic/meter.ts";
 import type { TapOptions } from "../traffic/tap.ts";
 import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
+import { forwardSent } from "./forward-sent.ts";
 import { keptClusters } from "./kept-clusters.ts";
 import { StateFile } from "./state-file.ts";
 
@@ -243,8 +244,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Deregisters from epmd and stops listening and dialing. It then waits up to `timeout` for all
-   * links, monitors and calls between clusters to end. Call {@link Bridge.close} afterwards.
+   * Forwards what the nodes have already sent, deregisters from epmd, and stops listening and dialing. It then waits for
+   * all links, monitors and calls between clusters to end. All of this takes at most `timeout`. Call {@link Bridge.close} afterwards.
    */
   async drain(timeout: Timeout): Promise<void> {
     const ms = millisecondsOf(timeout);
@@ -252,13 +253,14 @@ export class Bridge implements AsyncDisposable {
     const deadline = this.#clock.now() + ms;
     // In a pool, the other bridges take over first.
     await this.#pool.leave(ms);
+    const left = (): number => Math.max(0, deadline - this.#clock.now());
+    await forwardSent([...this.#routers.values()], this.#clock, left);
     this.#groups.close();
     const members = [...this.#members.values()];
     await Promise.all([this.#mirrors.leave(), ...members.map((member) => member.leave())]);
     while (this.#clock.now() < deadline && this.status().relations > 0) {
       await new Promise<void>((resolve) => this.#clock.after(50, resolve));
     }
-    const left = (): number => Math.max(0, deadline - this.#clock.now());
     // Ignore errors here, because a failed flush has already been logged.
     await Promise.allSettled([
       ...members.map(({ node }) => node.flushed(left())),

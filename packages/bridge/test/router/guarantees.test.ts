@@ -202,3 +202,13 @@ it("a message that only mentions a monitor which was told noproc is delivered", 
   near.send(farHere, atom("later"));
   expect(await far.receive()).not.toBe(atom("later"));
 });
+
+it("a drain forwards the casts that the bridge has not read yet", async () => {
+  await using two = await startTwoClusters();
+  const { near, far, farHere } = await pair(two);
+  const { bridge } = two.clusters;
+  for (let i = 0; i < 9000; i++) near.send(farHere, [i, Buffer.alloc(200)]);
+  await bridge.drain(100_000);
+  expect(bridge.router("shop").counters.forwarded).toBeGreaterThan(9000);
+  await expect.poll(() => far.mailboxSize).toBe(9000);
+});
