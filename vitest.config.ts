@@ -18,6 +18,13 @@ const essential = [
   "test/e2e/policy.test.ts", // what no rule allows is denied
   "test/attacks/connections.test.ts", // unauthenticated connections and broken frames
 ];
+/** Long runs with random inputs or simulated time. `npm test` leaves them to `npm test -- --all`. */
+const thorough = [
+  "packages/bridge/test/simulator/growth.test.ts",
+  "packages/etf/test/fuzz.test.ts",
+  "packages/isthmus/test/config/changes.test.ts",
+  "packages/strategies/test/weather.test.ts",
+];
 /** Slow tests that rarely find anything. They run with `npm test -- --nightly`, or when you name the file. */
 const nightly = [
   "**/*.nightly.test.ts",
@@ -44,7 +51,7 @@ const waiting = [
 ];
 /** "essential" or "all", set by scripts/test.mjs. Without it, no test is left out. */
 const tests = process.env["ISTHMUS_TESTS"];
-const leftOut = tests === undefined ? [] : nightly;
+const leftOut = tests === undefined ? [] : [...nightly, ...(tests === "essential" ? thorough : [])];
 
 const shared = { resolve: { conditions }, ssr: { resolve: { conditions, externalConditions: conditions } } };
 

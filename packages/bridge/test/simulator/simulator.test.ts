@@ -1,8 +1,6 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
+import { simulate } from "./simulate.ts";
 
-const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 /** `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
 const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
 const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
@@ -16,14 +14,6 @@ const RARE = [
   1158, 1912, 7_100_812, 7_101_373, 9_101_709, 9_101_979, 9_210_522, 9_211_125, 9_215_352, 9_401_834,
   9_600_537, 9_603_935,
 ];
-
-function simulate(...args: (string | number)[]): Promise<string> {
-  return new Promise((resolve) =>
-    execFile(process.execPath, [program, ...args.map(String)], (_error, stdout, stderr) =>
-      resolve(stdout + stderr),
-    ),
-  );
-}
 
 const batches = Array.from({ length: Math.ceil(histories / BATCH) }, (_, i) => [
   firstSeed + i * BATCH,
@@ -49,19 +39,6 @@ it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => 
   const output = await simulate(firstSeed, firstSeed - 1 + Math.max(25, histories / 40), "--pool");
   expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
 });
-
-// A leak of a few hundred bytes every ten seconds adds up to more than the allowance within an hour.
-it.concurrent.each(["routes", "mirrors", "visible", "sites", "pool"])(
-  "the heap does not grow with %s",
-  { timeout: 18_000_000 },
-  async (kind) => {
-    const hours = Number(process.env["ISTHMUS_SIMULATED_HOURS"] ?? (kind === "visible" ? 1 : 1 / 6));
-    const output = await simulate(1, "--growth", kind, "--hours", hours);
-    const [, bytes] =
-      /^The heap grew by (-?\d+) bytes.\n1 histories, \d+ signals, 0 with a violation\n$/.exec(output) ?? [];
-    expect(Number(bytes), output).toBeLessThan(hours > 1 ? 1_000_000 : 200_000);
-  },
-);
 
 it("a partly healthy pool serves what any of its bridges can", { timeout: 7_200_000 }, async () => {
   const output = await simulate(firstSeed, firstSeed - 1 + Math.max(15, histories / 80), "--partial");
