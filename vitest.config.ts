@@ -18,10 +18,12 @@ const essential = [
   "test/e2e/policy.test.ts", // what no rule allows is denied
   "test/attacks/connections.test.ts", // unauthenticated connections and broken frames
 ];
-/** Long runs with random inputs or simulated time. `npm test` leaves them to `npm test -- --all`. */
+/** Long runs with random inputs, huge inputs or simulated time. `npm test` leaves them to `npm test -- --all`. */
 const thorough = [
-  "packages/bridge/test/simulator/growth.test.ts",
-  "packages/etf/test/fuzz.test.ts",
+  "packages/bridge/test/policy/agreement.test.ts",
+  "packages/bridge/test/router/{attacks,large-terms,node-names}.test.ts",
+  "packages/bridge/test/simulator/{determinism,growth,partly-healthy}.test.ts",
+  "packages/etf/test/{fuzz,roundtrip}.test.ts",
   "packages/isthmus/test/config/changes.test.ts",
   "packages/strategies/test/weather.test.ts",
 ];

@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import { simulate } from "./simulate.ts";
+import { firstSeed, histories, simulate } from "./simulate.ts";
 
-/** `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
-const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
-const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 /** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
 const BATCH = 10_000;
 /**
@@ -38,17 +35,4 @@ it("histories with rare races keep the guarantees", async () => {
 it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => {
   const output = await simulate(firstSeed, firstSeed - 1 + Math.max(25, histories / 40), "--pool");
   expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
-});
-
-it("a partly healthy pool serves what any of its bridges can", { timeout: 7_200_000 }, async () => {
-  const output = await simulate(firstSeed, firstSeed - 1 + Math.max(15, histories / 80), "--partial");
-  expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
-});
-
-it("a seed gives the same history alone as after others", async () => {
-  const digests = (output: string) =>
-    output.split("\n").filter((line) => /^(1[0-9]|20) [0-9a-f]{64}$/.test(line));
-  const [afterOthers, alone] = await Promise.all([simulate(1, 20, "--digest"), simulate(10, 20, "--digest")]);
-  expect(digests(alone)).toHaveLength(11);
-  expect(digests(afterOthers)).toEqual(digests(alone));
 });

@@ -425,7 +425,7 @@ describe("a map with a duplicate key is refused", () => {
         [small(i), 1],
       ]);
     const bytes = encode(term).subarray(1);
-    expect(copy(bytes)).toEqual(bytes);
+    expect(copy(bytes).equals(bytes)).toBe(true);
   });
 });
 
@@ -477,9 +477,10 @@ describe("the copier refuses", () => {
 
   it("neither the largest integer nor the largest tuple", () => {
     const integer = hex(`6f 0007fff8 00 ${"01".repeat(2 ** 19 - 8)}`);
-    expect(copy(integer)).toEqual(integer);
+    expect(copy(integer).equals(integer)).toBe(true);
     // Leading zeros do not count.
-    expect(copy(hex(`6f 00080000 00 ${"01".repeat(2 ** 19 - 8)} ${"00".repeat(8)}`))).toEqual(integer);
+    const padded = hex(`6f 00080000 00 ${"01".repeat(2 ** 19 - 8)} ${"00".repeat(8)}`);
+    expect(copy(padded).equals(integer)).toBe(true);
     const large = hex(`69 00ffffff ${"6a".repeat(2 ** 24 - 1)}`);
     expect(copy(large).equals(large)).toBe(true);
   });
