@@ -184,6 +184,8 @@ export class FailedSignals {
       return;
     }
     const relation = request ?? delivery.newRelation(ref);
+    // Until the DOWN is written, a call must not go to another node, whose answer could overtake it.
+    relation.bind(relation.direction, delivery.route);
     relation.apply("end");
     const hop = { direction, source: other, sender: to, target: source };
     const isWanted = ref === undefined ? stateOf(source).exits.add(watcher, address as Pid) : () => true;

@@ -191,6 +191,27 @@ it("dials a node that it has seen in a pid a second time, because discovery may 
   expect(dial.mock.calls.filter(([node]) => node.text === "billing9@billing")).toHaveLength(2);
 });
 
+it("a monitor that was refused at a limit binds its caller to one node until the DOWN is written", async () => {
+  const routes = [{ ...ROUTE, nodes: ["billing1@billing", "billing2@billing"], balance: "round_robin" }];
+  await using two = await startTwoClusters({ routes, limits: { maxRelations: 1 } });
+  two.orders.exit();
+  const servers = [two.billing1, two.clusters.node("billing2")].map((node) => node.spawn({ name: "orders" }));
+  await expect.poll(() => two.clusters.bridge.status().names[0].nodes).toHaveLength(2);
+  const caller = two.shop1.spawn();
+  // This monitor uses up the limit, and the DOWN for the next one has to wait.
+  two.shop1.spawn().monitor(ORDERS);
+  const billing = two.clusters.bridge.router("billing");
+  let release: () => void;
+  billing.settling = new Promise<void>((resolve) => (release = resolve));
+  const fired = down(caller, ORDERS);
+  for (let i = 0; i < 4; i++) caller.send(ORDERS, i);
+  await expect.poll(() => servers[0].mailboxSize + servers[1].mailboxSize).toBe(4);
+  expect(servers.map((server) => server.mailboxSize).sort()).toEqual([0, 4]);
+  billing.settling = undefined;
+  release();
+  expect((await fired).reason).toBe(SYSTEM_LIMIT);
+});
+
 it("a message that only mentions a monitor which was told noproc is delivered", async () => {
   await using two = await startTwoClusters();
   const [{ near, far, farHere }, dead] = [await pair(two), await pair(two)];
