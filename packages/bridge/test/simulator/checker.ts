@@ -300,8 +300,12 @@ function* nothingIsLost(history: History, world: World) {
   const namesMove = hadFault(history, ["exit", "unregister"]);
   const hasArrived = ({ to, receiver, arrivals }: Sent): boolean =>
     arrivals.some(({ by }) => by) || receiver?.process.isAlive === false || (isName(to) && namesMove);
-  // A call to `rex` that still waits in the bridge is cancelled when its caller exits.
-  const isCancelled = ({ to, from }: Sent): boolean => to.name?.text === "rex" && !from.process.isAlive;
+  // A call to `rex` that still waits in a bridge is cancelled when its caller exits, or when the other site has fired its monitor.
+  const hasFired = (call: Sent): boolean =>
+    world.topology.hasSites &&
+    history.relations.some(({ request, end }) => request === call && end?.how === "system_limit");
+  const isCancelled = (one: Sent): boolean =>
+    one.to.name?.text === "rex" && (!one.from.process.isAlive || hasFired(one));
   const lost = history.sent.filter(
     (one) =>
       ["message", "call", "spawn", "exit2"].includes(one.kind) &&
