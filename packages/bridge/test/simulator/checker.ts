@@ -54,13 +54,17 @@ function countedDrops({ replicas }: World): number {
 function* order(history: History, { topology }: World) {
   const { sent, faults } = history;
   // A bridge that restarts cannot know what is still in flight on the connections of its old mirrors.
-  const mayBeLate = (earlier: Sent, later: Sent): boolean =>
-    routingsBetween(history, earlier.step, later.step).some((one) =>
-      topology.mirrorOf(nodeOf(earlier.from), one),
-    ) &&
-    faults.some(
+  // At the other site, its processes also have new pids afterwards.
+  const mayBeLate = (earlier: Sent, later: Sent): boolean => {
+    const node = nodeOf(earlier.from);
+    const restarts = faults.filter(
       ({ kind, step }) => kind === "bridge" && earlier.step < step && step < later.arrivals[0].step,
     );
+    if (restarts.length === 0) return false;
+    const hasNewPid = restarts.some((one) => one.step < later.step && one.clusters.includes(clusterOf(node)));
+    if (topology.hasSites && hasNewPid) return true;
+    return routingsBetween(history, earlier.step, later.step).some((one) => topology.mirrorOf(node, one));
+  };
   const last = new Map<string, { id: number; step: number }>();
   for (const { id, from, connection, arrivals } of sent)
     for (const { by, step } of arrivals) {

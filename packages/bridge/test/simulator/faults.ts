@@ -133,7 +133,12 @@ const FAULTS: Record<string, Fault> = {
     const replica = random.pick(world.replicas);
     const crashes = random.chance(0.5);
     world.changes = world.changes.then(async () => {
-      world.history.fault("bridge", `${replica.label} ${crashes ? "crashes" : "restarts"}`);
+      world.history.fault(
+        "bridge",
+        `${replica.label} ${crashes ? "crashes" : "restarts"}`,
+        undefined,
+        replica.clusters,
+      );
       await (crashes ? replica.crash() : replica.bridge.close());
       await replica.start();
     });

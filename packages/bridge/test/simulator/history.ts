@@ -64,7 +64,8 @@ export interface Broadcast {
 export class History {
   readonly sent: Sent[] = [];
   readonly relations: Relation[] = [];
-  readonly faults: { kind: string; node?: string; step: number; at: number }[] = [];
+  readonly faults: { kind: string; node?: string; clusters?: readonly string[]; step: number; at: number }[] =
+    [];
   readonly broadcasts: Broadcast[] = [];
   /** Each routing, with the steps between which a bridge may have used it. */
   readonly routings: { routing: Routing; from: number; until: number }[] = [];
@@ -85,8 +86,8 @@ export class History {
     return this.trace.push({ at: now, text, about });
   }
 
-  fault(kind: string, text: string, node?: string): void {
-    this.faults.push({ kind, node, at: now, step: this.note(() => `FAULT ${text}`) });
+  fault(kind: string, text: string, node?: string, clusters?: readonly string[]): void {
+    this.faults.push({ kind, node, clusters, at: now, step: this.note(() => `FAULT ${text}`) });
   }
 
   violate(rule: string, text: string, ...about: Actor[]): void {
