@@ -15,6 +15,7 @@ const SMALL_ID = 2 ** 15 - 1;
 const SMALL_SERIAL = 2 ** 13 - 1;
 /** The largest value that the first word of a reference can have. */
 const MAX_FIRST_WORD = 2 ** 18 - 1;
+const PID_TAG = 3;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));
 /**
@@ -70,6 +71,8 @@ export interface RemoteNode<Cluster> {
    * words.
    */
   shortReferences?: boolean;
+  /** Whether the node has references of five words that do not contain a pid, unlike those of a BEAM. */
+  pidlessReferences?: boolean;
   /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
   /**
@@ -295,6 +298,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     if (high > (range[at + 1] as number)) range[at + 1] = high;
     if (low < (range[at + 2] as number)) range[at + 2] = low;
     if (low > (range[at + 3] as number)) range[at + 3] = low;
+    if (lacksPid(identifier)) remote.pidlessReferences = true;
     if (identifier.words > 3) remote.longReferences = true;
     else if (identifier.words === 3 && identifier.isPadded) remote.shortReferences = true;
     remote.isUsed = true;
@@ -315,6 +319,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     // A reference with more than three words is forged if no reference of that size was ever exported. Sealed
     // references skip this check, because their extra words are part of the encryption.
     if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
+    if (!remote.sealed && lacksPid(identifier) && remote.pidlessReferences !== true) return false;
     // With full trust, a pid may also have crossed inside a binary, where the bridge cannot see it or add it to
     // `range`. So accept any pid with a small id and serial.
     if (!remote.sealed && kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
@@ -327,6 +332,14 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
       low <= (range[at + 3] as number)
     );
   }
+}
+
+/**
+ * The last two words of a BEAM's alias are a pid, whose lowest four bits are its type tag. A BEAM closes the connection
+ * if it gets one of its own aliases back with another tag.
+ */
+function lacksPid({ words, fourth }: RawIdentifier): boolean {
+  return words === 5 && (fourth & 0xf) !== PID_TAG;
 }
 
 /** The initial value of `range`. Each minimum is greater than its maximum, so no number is in range. */

@@ -103,6 +103,17 @@ it("keeps its numbers between clusters with full trust, but not for a third one"
   expect(new Translator(next, stock).pid(proxy).id).not.toBe(60);
 });
 
+it("with full trust, an alias whose pid is damaged does not reach its node, unless the node makes such references", () => {
+  const [shop, next] = [cluster("shop", ["next"]), cluster("next", ["shop"])];
+  const [there, back] = [new Translator(shop, next), new Translator(next, shop)];
+  const own = (fourth: number) => new Reference(atom("shop1@h"), 7, [300, 0x10000, 500, fourth, 0]);
+  const proxy = there.reference(own(0x503));
+  const damaged = new Reference(proxy.node, proxy.creation, own(0x502).words);
+  expect(back.reference(proxy)).toEqual(own(0x503));
+  expect(back.reference(damaged).node).toBe(shop.self);
+  expect(back.reference(there.reference(own(0x502)))).toEqual(own(0x502));
+});
+
 it("processes of a mirrored node have the mirror's name, and older proxies stay valid", () => {
   const [shop, billing] = [cluster("shop"), cluster("billing")];
   const there = new Translator(shop, billing);
