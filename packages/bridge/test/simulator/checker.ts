@@ -61,8 +61,8 @@ function* order(history: History, { topology }: World) {
       ({ kind, step }) => kind === "bridge" && earlier.step < step && step < later.arrivals[0].step,
     );
     if (restarts.length === 0) return false;
-    const hasNewPid = restarts.some((one) => one.step < later.step && one.clusters.includes(clusterOf(node)));
-    if (topology.hasSites && hasNewPid) return true;
+    const isAtOwnSite = (one) => one.step < later.step && one.clusters?.includes(clusterOf(node));
+    if (topology.hasSites && restarts.some(isAtOwnSite)) return true;
     return routingsBetween(history, earlier.step, later.step).some((one) => topology.mirrorOf(node, one));
   };
   const last = new Map<string, { id: number; step: number }>();

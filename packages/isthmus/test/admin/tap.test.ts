@@ -86,6 +86,8 @@ it("shows message contents only on the Unix socket", async () => {
   const socket = join(folder, "admin.sock");
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   const done = tap(["shop billing"], { url: url(), socket, elixir: true });
+  // A tap that opens in the middle of a call would print the reply first.
+  await expect.poll(() => notes).toHaveLength(1);
   await callUntilPrinted();
   expect(printed[0]).toMatch(/ \{:place, 42\}$/);
   await admin.close();
