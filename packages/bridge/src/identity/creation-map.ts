@@ -15,6 +15,7 @@ const SMALL_ID = 2 ** 15 - 1;
 const SMALL_SERIAL = 2 ** 13 - 1;
 /** The largest value that the first word of a reference can have. */
 const MAX_FIRST_WORD = 2 ** 18 - 1;
+/** A BEAM stores a value's type in its lowest four bits. For a pid, these bits have this value. */
 const PID_TAG = 3;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));
@@ -71,7 +72,7 @@ export interface RemoteNode<Cluster> {
    * words.
    */
   shortReferences?: boolean;
-  /** Whether the node has references of five words that do not contain a pid, unlike those of a BEAM. */
+  /** Whether {@link lacksPid} was true for any exported reference. If so, such references are normal for this node. */
   pidlessReferences?: boolean;
   /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
@@ -316,13 +317,15 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     const { kind, high, low } = identifier;
     if (remote.shortReferences === true && identifier.words === 3 && low === 0) identifier.words = 2;
     if (identifier.first > MAX_FIRST_WORD) return false;
-    // A reference with more than three words is forged if no reference of that size was ever exported. Sealed
-    // references skip this check, because their extra words are part of the encryption.
-    if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
-    if (!remote.sealed && lacksPid(identifier) && remote.pidlessReferences !== true) return false;
-    // With full trust, a pid may also have crossed inside a binary, where the bridge cannot see it or add it to
-    // `range`. So accept any pid with a small id and serial.
-    if (!remote.sealed && kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
+    if (!remote.sealed) {
+      // A reference with more than three words is forged if no reference of that form was ever exported. Sealed
+      // references skip these checks, because their extra words are part of the encryption.
+      if (identifier.words > 3 && remote.longReferences !== true) return false;
+      if (lacksPid(identifier) && remote.pidlessReferences !== true) return false;
+      // With full trust, a pid may also have crossed inside a binary, where the bridge cannot see it or add it to
+      // `range`. So accept any pid with a small id and serial.
+      if (kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
+    }
     const { range } = remote;
     const at = kind * 4;
     return (
@@ -335,8 +338,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
 }
 
 /**
- * The last two words of a BEAM's alias are a pid, whose lowest four bits are its type tag. A BEAM closes the connection
- * if it gets one of its own aliases back with another tag.
+ * Whether a reference has five words, but the last two are not a pid. OTP 27 and 29 store the pid of an alias's owner in
+ * those words. They cannot read their own alias without it, and close the connection that it arrives on.
  */
 function lacksPid({ words, fourth }: RawIdentifier): boolean {
   return words === 5 && (fourth & 0xf) !== PID_TAG;

@@ -184,7 +184,8 @@ export class FailedSignals {
       return;
     }
     const relation = request ?? delivery.newRelation(ref);
-    // Until the DOWN is written, a call must not go to another node, whose answer could overtake it.
+    // Keep routing the caller to this node until the DOWN has been sent. Otherwise another node could answer the
+    // caller's next call before the DOWN arrives.
     relation.bind(relation.direction, delivery.route);
     relation.apply("end");
     const hop = { direction, source: other, sender: to, target: source };

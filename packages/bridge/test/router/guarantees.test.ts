@@ -198,8 +198,9 @@ it("a monitor that was refused at a limit binds its caller to one node until the
   const servers = [two.billing1, two.clusters.node("billing2")].map((node) => node.spawn({ name: "orders" }));
   await expect.poll(() => two.clusters.bridge.status().names[0].nodes).toHaveLength(2);
   const caller = two.shop1.spawn();
-  // This monitor uses up the limit, and the DOWN for the next one has to wait.
+  // This monitor uses up the limit, so the caller's monitor is refused.
   two.shop1.spawn().monitor(ORDERS);
+  // Hold back all signals from billing, which includes the DOWN for the refused monitor.
   const billing = two.clusters.bridge.router("billing");
   let release: () => void;
   billing.settling = new Promise<void>((resolve) => (release = resolve));

@@ -54,7 +54,7 @@ function countedDrops({ replicas }: World): number {
 function* order(history: History, { topology }: World) {
   const { sent, faults } = history;
   // A bridge that restarts cannot know what is still in flight on the connections of its old mirrors.
-  // At the other site, its processes also have new pids afterwards.
+  // With two sites, the senders at the restarted bridge's site also get new pids at the other site.
   const mayBeLate = (earlier: Sent, later: Sent): boolean => {
     const node = nodeOf(earlier.from);
     const restarts = faults.filter(

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 
 const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 
-/** `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
+/** How many histories to run. `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
 export const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
 export const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 
