@@ -10,6 +10,8 @@
 %%   2  it is lost, though allowed      3  it came, but changed         4  it came more than once
 %%   5  a trace token came with it      6  it came, though OTP cannot read it
 %%   16 + N  it came, although the policy denies what it is: the Nth of classes/0
+%%
+%% For a verdict above 1, the judge first sends the number of the input and a text that shows what came.
 -module(isthmus_judge).
 
 -export([start/2, bystander/1, broken/0]).
@@ -19,6 +21,7 @@
 
 -define(GREETING, "isthmus greeting").
 -define(MAGIC, "isthmus verdicts").
+-define(EVIDENCE, "isthmus evidence").
 -define(FLUSH_AFTER, 256).
 
 classes() -> [info, call, cast, reply, system, io, exit, spawn, leader, trace].
@@ -97,8 +100,10 @@ loop(Came, Judge) ->
                 {Number, Way, Bytes} ->
                     Outcome = judge(Came, Way, Bytes, Judge),
                     TokenDenied = Traced andalso Outcome =:= 1 andalso not allowed(trace, Way, Judge),
+                    Verdict = case TokenDenied of true -> 5; false -> Outcome end,
+                    Verdict > 1 andalso show(Number, Came, Judge),
                     Number rem 16 =:= 0 andalso echo(Came, Judge),
-                    loop([], answer(Number, case TokenDenied of true -> 5; false -> Outcome end, Judge))
+                    loop([], answer(Number, Verdict, Judge))
             end
     end.
 
@@ -120,6 +125,11 @@ echoed(Judge) ->
             allowed(Class, name, Judge) orelse note({denied_from_beam, Class}),
             echoed(Judge)
     end.
+
+%% What came can depend on earlier inputs, so sending the one input again may not show it.
+show(Number, Came, #judge{peer = Peer}) ->
+    Text = io_lib:format("~w", [lists:reverse(Came)], [{chars_limit, 1000}]),
+    Peer ! {make_ref(), <<?EVIDENCE, Number:32, (unicode:characters_to_binary(Text))/binary>>}.
 
 answer(Number, Outcome, #judge{count = Count, outcomes = Outcomes} = Judge) ->
     case Judge#judge{last = Number, outcomes = [Outcome | Outcomes], count = Count + 1, traced = false} of
@@ -148,6 +158,9 @@ judge([Message], Way, Bytes, Judge) ->
     case allowed(Class, Way, Judge) of
         false -> 16 + index(Class, classes());
         true when Bytes =:= <<>> -> 1;
+        %% A long run reaches the limit on new functions. The bridge then drops the input, and reports that by breaking the
+        %% link between the sender and the judge. This counts as if nothing had come, so a plain term must still arrive.
+        true when Message =:= {'EXIT', Judge#judge.peer, system_limit} -> judge([], Way, Bytes, Judge);
         true ->
             case read(Bytes) of
                 {ok, Message} -> 1;

@@ -24,10 +24,13 @@ export interface FeedOptions {
 export interface Complaint {
   readonly index: number;
   readonly what: string;
+  /** The messages that the judge received for the input, as Erlang prints them. */
+  readonly came?: string | undefined;
 }
 
 const GREETING = Buffer.from("isthmus greeting");
 const MAGIC = Buffer.from("isthmus verdicts");
+const EVIDENCE = Buffer.from("isthmus evidence");
 /** What test/erlang/isthmus_judge.erl says of an input. */
 const VERDICTS = [
   ...["", "", "is lost, though it is allowed", "has changed on the way", "came more than once"],
@@ -67,6 +70,8 @@ export class Feed {
   /** Inputs without a verdict, oldest first: number, opcode and tags of each. */
   #open: number[] = [];
   #firstOpen = 0;
+  /** What came, by the number of the input. The judge says so only when something is wrong. */
+  readonly #came = new Map<number, string>();
   /** The last input that the judge knows, and how often it has answered. */
   #last = -1;
   #answers = 0;
@@ -239,6 +244,9 @@ export class Feed {
     try {
       for (;;) {
         const frame = await peer.take(undefined, 2 ** 31 - 1);
+        const shown = frame.indexOf(EVIDENCE) + EVIDENCE.length;
+        if (shown >= EVIDENCE.length)
+          this.#came.set(frame.readUInt32BE(shown), frame.toString("utf8", shown + 4));
         const at = frame.indexOf(MAGIC) + MAGIC.length;
         if (at < MAGIC.length) continue;
         this.#judged(frame.readUInt32BE(at + 4), frame.subarray(at + 8));
@@ -282,6 +290,6 @@ export class Feed {
     }
     if (verdict < 2) return;
     const what = VERDICTS[verdict] ?? `came as "${CLASSES[verdict - 16]}", which is denied`;
-    this.complaints.push({ index, what });
+    this.complaints.push({ index, what, came: this.#came.get(index) });
   }
 }

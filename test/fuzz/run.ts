@@ -28,6 +28,8 @@ export interface Failure {
   /** The frame of that input and the message in it, as hexadecimal digits. */
   readonly frame?: string;
   readonly body?: string;
+  /** The messages that the judge received for that input. */
+  readonly came?: string | undefined;
 }
 
 /** Inputs of a connection between two looks at whether all is well, and when a culprit is searched. */
@@ -87,8 +89,8 @@ export class Fuzzer {
       }
     } finally {
       for (const { feed, from, judge } of feeds) {
-        for (const { index, what } of feed.complaints) {
-          this.#fail(what, { ...setup, from, judge, index }, feed);
+        for (const { index, what, came } of feed.complaints) {
+          this.#fail(what, { ...setup, from, judge, index }, feed, came);
         }
         feed.close();
       }
@@ -156,24 +158,25 @@ export class Fuzzer {
     return new Feed({ clusters, from, judge, seed, recorded: this.#recorded, tally: this.tally });
   }
 
-  #fail(what: string, example: Example | undefined, feed?: Feed): void {
+  #fail(what: string, example: Example | undefined, feed?: Feed, came?: string): void {
     // numbers of processes and the like differ
     const key = what.replace(/\d+/g, "0");
     const known = this.failures.get(key);
     if (known !== undefined) known.count++;
-    else this.failures.set(key, { what, count: 1, example, ...feed?.describe(example!.index) });
+    else this.failures.set(key, { what, count: 1, example, came, ...feed?.describe(example!.index) });
   }
 
-  /** A paragraph for each failure, with the first input that did it and what OTP reads in its message. */
+  /** A paragraph for each failure, with the first input that did it, what OTP reads in its message, and what came. */
   async report(): Promise<string[]> {
     const failures = [...this.failures.values()];
     if (failures.length === 0) return [];
     const reader = await startReader();
     try {
       const paragraphs: string[] = [];
-      for (const { what, count, example, frame = "", body = "" } of failures) {
+      for (const { what, count, example, frame = "", body = "", came } of failures) {
         const term = body === "" ? "" : await reader.read(body);
         const lines = [`${count} times: ${what}`, JSON.stringify(example), frame, term];
+        if (came !== undefined) lines.push(`The judge received ${came}`);
         paragraphs.push(lines.map((line) => line.slice(0, SHOWN)).join("\n    "));
       }
       return paragraphs;
