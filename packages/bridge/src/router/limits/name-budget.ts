@@ -6,6 +6,7 @@ import { NODE_SHARE } from "../../plan/options.ts";
 /** A BEAM never frees atoms or functions, and crashes when it has 1,048,576 atoms or 524,288 functions. */
 export const MAX_NAMES: readonly [atoms: number, functions: number] = [100_000, 10_000];
 const WORDS = ["atoms", "functions"] as const;
+const CREATED_BY = ["list_to_atom/1", "erlang:make_fun/3"] as const;
 
 type Used = [atoms: number, functions: number];
 
@@ -69,7 +70,7 @@ export class NameBudget {
     if (used.all[kind] >= max || (!isRemote && own[kind] >= max / NODE_SHARE)) {
       throw bridgeError(
         "NAME_LIMIT",
-        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process on that node that creates ${WORDS[kind]} dynamically, for example with list_to_atom/1.`,
+        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process on that node that creates ${WORDS[kind]} dynamically, for example with ${CREATED_BY[kind]}.`,
         { context: { cluster: id, node: this.#node.text, limit: max } },
       );
     }
