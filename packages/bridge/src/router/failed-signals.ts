@@ -176,13 +176,17 @@ export class FailedSignals {
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
-    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. If the queue is full, no
-    // answer waits, because queued answers could pile up without limit.
+    // A `noproc` answer need not wait, because a process that does not exist has sent nothing.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
-    if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) {
+    // Answers must not pile up without limit. In a full queue they count against `max_relations`, and beyond that they
+    // do not wait.
+    const limit = this.#cluster.limits.relations;
+    const isCounted = waits && direction?.queues.isFull(other, source.peer, 0) === true;
+    if (direction === undefined || !waits || (isCounted && !limit.accepts(source))) {
       write();
       return;
     }
+    if (isCounted) limit.count(source, 1);
     const relation = request ?? delivery.newRelation(ref);
     // Keep routing the caller to this node until the DOWN has been sent. Otherwise another node could answer the
     // caller's next call before the DOWN arrives.
@@ -193,6 +197,9 @@ export class FailedSignals {
     const writeLater = (): void => {
       if (isWanted()) write();
     };
-    notify(this.#context, hop, writeLater, 0, () => void relation.apply("written"));
+    notify(this.#context, hop, writeLater, 0, () => {
+      if (isCounted) limit.count(source, -1);
+      relation.apply("written");
+    });
   }
 }

@@ -213,6 +213,36 @@ it("a monitor that was refused at a limit binds its caller to one node until the
   expect((await fired).reason).toBe(SYSTEM_LIMIT);
 });
 
+it("the DOWN for a refused monitor waits in a full queue, as long as max_relations allows", async () => {
+  // One node may have a quarter of the relations.
+  await using two = await startTwoClusters({ limits: { maxWaitingBytes: 4000, maxRelations: 8 } });
+  const { near, far, farHere, nearThere } = await pair(two);
+  // Fill the queue from billing1 to shop1 while it is stalled.
+  const billing = two.clusters.bridge.router("billing");
+  let release: () => void;
+  billing.settling = new Promise<void>((resolve) => (release = resolve));
+  for (let i = 0; i < 20; i++) far.send(nearThere, i);
+  await expect.poll(() => two.clusters.log.some(({ message }) => message === "signal dropped")).toBe(true);
+  // Fill the queue in the other direction too, so that the monitors are refused.
+  const reconnect = two.holdBilling();
+  const flooder = two.shop1.spawn();
+  for (let i = 0; i < 20; i++) flooder.send(farHere, i);
+  // For each monitor, the number of messages that had arrived before its DOWN.
+  const arrived = Array.from(
+    { length: 10 },
+    () => new Promise((resolve) => near.monitor(farHere, { onDown: () => resolve(near.mailboxSize) })),
+  );
+  expect(await arrived.at(-1)).toBe(0);
+  billing.settling = undefined;
+  release();
+  const waited = await Promise.all(arrived.slice(0, 2));
+  reconnect();
+  expect(near.mailboxSize).toBeGreaterThan(0);
+  expect(waited).toEqual([near.mailboxSize, near.mailboxSize]);
+  await Promise.all(arrived);
+  expect(two.clusters.bridge.router("shop").limits.relations.total).toBe(0);
+});
+
 it("a message that only mentions a monitor which was told noproc is delivered", async () => {
   await using two = await startTwoClusters();
   const [{ near, far, farHere }, dead] = [await pair(two), await pair(two)];

@@ -36,18 +36,20 @@ export class RelationLimit implements Limit {
     stateOf(source).counted += change;
   }
 
-  /**
-   * Checks that the node of `source` may have one more.
-   * @throws IsthmusError `RELATION_LIMIT`
-   */
+  /** Whether the node of `source` may have one more. */
+  accepts(source: Connection): boolean {
+    const used = usedBy(source);
+    return used + 1 <= this.#max / OWN_SHARE || (used < this.#share && this.total < this.#max);
+  }
+
+  /** @throws IsthmusError `RELATION_LIMIT` unless the node of `source` may have one more */
   check(source: Connection): void {
-    const [limit, used] = [this.#max, usedBy(source)];
-    if (used + 1 <= limit / OWN_SHARE || (used < this.#share && this.total < limit)) return;
+    if (this.accepts(source)) return;
     const { id } = this.#cluster;
     throw bridgeError(
       "RELATION_LIMIT",
-      `${source.peer.text} of ${id} already has ${used} links, monitors and running functions in other clusters. Look for a process that keeps adding them, or raise max_relations.`,
-      { context: { cluster: id, node: source.peer.text, limit } },
+      `${source.peer.text} of ${id} already has ${usedBy(source)} links, monitors and running functions in other clusters. Look for a process that keeps adding them, or raise max_relations.`,
+      { context: { cluster: id, node: source.peer.text, limit: this.#max } },
     );
   }
 
