@@ -4,8 +4,7 @@ import { simulate } from "./simulate.ts";
 // A leak of a few hundred bytes every ten seconds adds up to more than the allowance within an hour.
 it.concurrent.each(["routes", "mirrors", "visible", "sites", "pool"])(
   "the heap does not grow with %s",
-  // On a busy machine, the engine's background work can hold a few hundred kilobytes. A leak shows in every attempt.
-  { timeout: 18_000_000, retry: process.env["ISTHMUS_SIMULATED_HOURS"] === undefined ? 2 : 0 },
+  { timeout: 18_000_000 },
   async (kind) => {
     const hours = Number(process.env["ISTHMUS_SIMULATED_HOURS"] ?? (kind === "visible" ? 1 : 1 / 6));
     const output = await simulate(1, "--growth", kind, "--hours", hours);
