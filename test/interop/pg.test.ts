@@ -414,10 +414,17 @@ eachOtp("pg with a BEAM", ({ otp, release }) => {
     await call("pg:monitor_scope(pg)");
     await call("pg:monitor(pg, a)");
     const [one, two] = [node.spawn(), node.spawn()];
-    pg.join(A, [one, two]);
-    pg.join("b", one);
-    pg.leave(A, one);
-    two.exit();
+    const changes = [
+      () => pg.join(A, [one, two]),
+      () => pg.join("b", one),
+      () => pg.leave(A, one),
+      () => two.exit(),
+    ];
+    // A scope that is busy batches its changes, and then announces only their net effect.
+    for (const change of changes) {
+      change();
+      await pg.sent();
+    }
     pg.close();
     const said = async (): Promise<string[]> =>
       ((await value(beam, `isthmus_probe:collected(${watcher})`)) as Term[]).map((message) => {
