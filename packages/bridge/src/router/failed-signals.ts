@@ -178,28 +178,27 @@ export class FailedSignals {
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
     // A `noproc` answer need not wait, because a process that does not exist has sent nothing.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
-    // Answers must not pile up without limit. In a full queue they count against `max_relations`, and beyond that they
-    // do not wait.
+    // Answers must not pile up without limit. In a full queue they count against the asking node's share of
+    // `max_relations`. Once that is used up, they are sent at once.
     const limit = this.#cluster.limits.relations;
-    const isCounted = waits && direction?.queues.isFull(other, source.peer, 0) === true;
-    if (direction === undefined || !waits || (isCounted && !limit.accepts(source))) {
+    const isFull = waits && direction?.queues.isFull(other, source.peer, 0) === true;
+    if (direction === undefined || !waits || (isFull && !limit.accepts(source))) {
       write();
       return;
     }
-    if (isCounted) limit.count(source, 1);
     const relation = request ?? delivery.newRelation(ref);
     // Keep routing the caller to this node until the DOWN has been sent. Otherwise another node could answer the
     // caller's next call before the DOWN arrives.
     relation.bind(relation.direction, delivery.route);
     relation.apply("end");
-    const hop = { direction, source: other, sender: to, target: source };
+    // The process behind a name may be alive, and its later answers must not overtake the DOWN.
+    const sender = to instanceof Pid ? to : undefined;
+    const budget = isFull ? { take: () => limit.take(source) } : undefined;
+    const hop = { direction, source: other, sender, target: source, budget };
     const isWanted = ref === undefined ? stateOf(source).exits.add(watcher, address as Pid) : () => true;
     const writeLater = (): void => {
       if (isWanted()) write();
     };
-    notify(this.#context, hop, writeLater, 0, () => {
-      if (isCounted) limit.count(source, -1);
-      relation.apply("written");
-    });
+    notify(this.#context, hop, writeLater, 0, () => void relation.apply("written"));
   }
 }

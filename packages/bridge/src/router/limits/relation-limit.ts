@@ -36,6 +36,12 @@ export class RelationLimit implements Limit {
     stateOf(source).counted += change;
   }
 
+  /** Counts one more for the node of `source`. @returns a function that releases it */
+  take(source: Connection): () => void {
+    this.count(source, 1);
+    return () => this.count(source, -1);
+  }
+
   /** Whether the node of `source` may have one more. */
   accepts(source: Connection): boolean {
     const used = usedBy(source);
