@@ -11,7 +11,7 @@
 %%   5  a trace token came with it      6  it came, though OTP cannot read it
 %%   16 + N  it came, although the policy denies what it is: the Nth of classes/0
 %%
-%% For a verdict above 1, the judge first sends the number of the input and a text that shows what came.
+%% For a verdict above 1, the judge first sends the number of the input and the messages that it received, as text.
 -module(isthmus_judge).
 
 -export([start/2, bystander/1, broken/0]).
@@ -159,8 +159,12 @@ judge([Message], Way, Bytes, Judge) ->
         false -> 16 + index(Class, classes());
         true when Bytes =:= <<>> -> 1;
         %% A long run reaches the limit on new functions. The bridge then drops the input, and reports that by breaking the
-        %% link between the sender and the judge. This counts as if nothing had come, so a plain term must still arrive.
-        true when Message =:= {'EXIT', Judge#judge.peer, system_limit} -> judge([], Way, Bytes, Judge);
+        %% link between the sender and the judge. Only an input with the tag of a fun in it can be dropped for that reason.
+        true when Message =:= {'EXIT', Judge#judge.peer, system_limit} ->
+            case binary:match(Bytes, [<<112>>, <<113>>]) of
+                nomatch -> 2;
+                _ -> judge([], Way, Bytes, Judge)
+            end;
         true ->
             case read(Bytes) of
                 {ok, Message} -> 1;

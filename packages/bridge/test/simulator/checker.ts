@@ -93,7 +93,9 @@ function* downIsLast({ sent, relations, faults }: History, { topology }: World) 
     if (causes.length === 0 || !causes.every(isHalt) || step > causes[0].step) continue;
     const index = Number(/^to_[a-z]+(\d)@/.exec(to.node.text)?.[1] ?? 0);
     const path = topology.mirrorOf(nodeOf(owner)) ?? bridgeName(clusterOf(nodeOf(target)), index);
-    for (const { id, from, arrivals, connection } of sent) {
+    for (const { id, kind, from, arrivals, connection } of sent) {
+      // The exit signals of one process have no order among themselves.
+      if (kind === "exit") continue;
       const late = from === target && arrivals.find((one) => one.by === owner && one.step > end.step);
       if (late && connection.peer === path)
         yield violation(
