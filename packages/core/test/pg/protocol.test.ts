@@ -1,6 +1,7 @@
 import { atom, Pid, parseTerm, type Term, TermMap, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";
-import { collector, RIGHT } from "../process/network.ts";
+import type { PgOptions } from "../../src/pg/options.ts";
+import { collector, LEFT, RIGHT } from "../process/network.ts";
 import { type Setup, setup } from "./pg-node.ts";
 
 const A = atom("a");
@@ -8,7 +9,7 @@ const cast = (content: Term): Term => tuple(atom("$gen_cast"), content);
 const term = (text: string): Term => parseTerm(text);
 
 /** A scripted scope process on the right node, which records the messages that it receives. */
-async function withPeer(): Promise<
+async function withPeer(options?: PgOptions): Promise<
   Setup & {
     readonly self: Pid;
     readonly peer: Pid;
@@ -16,7 +17,7 @@ async function withPeer(): Promise<
     say(...messages: Term[]): Promise<void>;
   }
 > {
-  const all = await setup();
+  const all = await setup(options);
   const { network, right, node, pg } = all;
   const { got, process } = collector(right, { name: "pg" });
   node.up(RIGHT);
@@ -36,6 +37,26 @@ async function withPeer(): Promise<
 describe("messages to a scope process of OTP 25 to 28", () => {
   it("start with discover without a version, because some releases crash on one", async () => {
     const { self, got } = await withPeer();
+    expect(got).toEqual([tuple(atom("discover"), self)]);
+  });
+
+  it("do not continue an announcement over a new connection", async () => {
+    const hides = vi.fn(() => false);
+    const { left, network, node, pg, self, peer, got, say } = await withPeer({ hides });
+    const member = left.table.spawn();
+    pg.join(A, member);
+    await say(tuple(atom("discover"), peer));
+    // A long announcement takes several turns of the event loop. Replace the connection in the middle of this one.
+    hides.mockImplementationOnce(() => {
+      network.disconnect(LEFT, RIGHT);
+      network.connect(LEFT, RIGHT);
+      node.up(RIGHT);
+      return false;
+    });
+    got.length = 0;
+    pg.leave(A, member);
+    await pg.sent();
+    await network.settle();
     expect(got).toEqual([tuple(atom("discover"), self)]);
   });
 
