@@ -15,7 +15,6 @@ export function countUntilEnd(
   if (target.closeReason !== undefined) return;
   // Between two sites, the bridge next to the function does the counting.
   if (direction.policy.trusted || direction.to.isRemote) return;
-  const { relations } = direction.from.limits;
-  relations.count(source, 1);
-  stateOf(target).ownMonitors.monitor(pid, () => relations.count(source, -1));
+  const release = direction.from.limits.relations.take(source);
+  stateOf(target).ownMonitors.monitor(pid, release);
 }

@@ -300,12 +300,11 @@ export class ForwardedRpc {
       target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
       return;
     }
-    const { relations } = direction.from.limits;
-    relations.count(source, 1);
+    const release = direction.from.limits.relations.take(source);
     ownMonitors.spawn(
       { ...EVALUATE, args: () => withRexRequest(body), groupLeader: leader, token },
       (end) => {
-        relations.count(source, -1);
+        release();
         // A spawn reply means that the node's process table is full.
         if (end?.kind === SIGNAL.SPAWN_REPLY && monitor !== undefined)
           breakRelation(context, monitor, SYSTEM_LIMIT);
