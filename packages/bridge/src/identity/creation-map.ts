@@ -15,7 +15,7 @@ const SMALL_ID = 2 ** 15 - 1;
 const SMALL_SERIAL = 2 ** 13 - 1;
 /** The largest value that the first word of a reference can have. */
 const MAX_FIRST_WORD = 2 ** 18 - 1;
-/** A BEAM stores a value's type in its lowest four bits. For a pid, these bits have this value. */
+/** A BEAM marks the type of a term in the lowest four bits of a word. This is the mark of a pid. */
 const PID_TAG = 3;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));

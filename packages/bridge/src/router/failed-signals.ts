@@ -178,8 +178,8 @@ export class FailedSignals {
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
     // A `noproc` answer need not wait, because a process that does not exist has sent nothing.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
-    // Answers must not pile up without limit. In a full queue they count against the asking node's share of
-    // `max_relations`. Once that is used up, they are sent at once.
+    // If the queue is full, the waiting DOWN or exit signal counts against the watcher's `max_relations`, which bounds
+    // its memory. If the watcher's node has reached that limit too, the signal is sent at once.
     const limit = this.#cluster.limits.relations;
     const isFull = waits && direction?.queues.isFull(other, source.peer, 0) === true;
     if (direction === undefined || !waits || (isFull && !limit.accepts(source))) {
@@ -191,7 +191,8 @@ export class FailedSignals {
     // caller's next call before the DOWN arrives.
     relation.bind(relation.direction, delivery.route);
     relation.apply("end");
-    // The process behind a name may be alive, and its later answers must not overtake the DOWN.
+    // For a name we do not know the pid, so all later signals from that node wait for the DOWN. Otherwise the server's
+    // reply to a later call could arrive first.
     const sender = to instanceof Pid ? to : undefined;
     const budget = isFull ? { take: () => limit.take(source) } : undefined;
     const hop = { direction, source: other, sender, target: source, budget };

@@ -300,8 +300,8 @@ export class ScopePeers implements PgReceiver {
 
   #send(peer: Peer, message: Term): void {
     const { process } = this.#options;
-    // An announcement can outlast the peer's connection. The rest of it must not go over a new connection, because the
-    // scope there has dropped our members, and crashes if one of them leaves.
+    // Sending many changes takes several turns of the event loop, and the node may reconnect in between. Its scope has
+    // then forgotten our members, and would crash if we told it that one of them has left.
     if (peer.source.isLost) return;
     if (process.alive && this.#isConnected(peer.pid.node)) process.send(peer.pid, message);
   }

@@ -36,19 +36,19 @@ export class RelationLimit implements Limit {
     stateOf(source).counted += change;
   }
 
-  /** Counts one more for the node of `source`. @returns a function that releases it */
+  /** Counts one relation against the node of `source`. @returns a function that releases it */
   take(source: Connection): () => void {
     this.count(source, 1);
     return () => this.count(source, -1);
   }
 
-  /** Whether the node of `source` may have one more. */
+  /** Whether the node of `source` has room for another relation. */
   accepts(source: Connection): boolean {
     const used = usedBy(source);
     return used + 1 <= this.#max / OWN_SHARE || (used < this.#share && this.total < this.#max);
   }
 
-  /** @throws IsthmusError `RELATION_LIMIT` unless the node of `source` may have one more */
+  /** @throws IsthmusError `RELATION_LIMIT` unless the node of `source` has room for another relation */
   check(source: Connection): void {
     if (this.accepts(source)) return;
     const { id } = this.#cluster;

@@ -5,8 +5,8 @@
 // for the current state is ignored, and that is how races are settled: whichever event comes first wins.
 //
 // The state alone decides where the relation is recorded, whether it counts against `max_relations`, and whether it
-// binds its owner to a node. `Relation.apply` keeps all of that in step. The answer to a refused request is counted
-// separately if it has to wait in a full queue (`../failed-signals.ts`).
+// binds its owner to a node. `Relation.apply` keeps all of that in step. The one exception is a refused link or monitor,
+// which also counts against `max_relations` while its exit signal or DOWN waits in a full queue (`../failed-signals.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { Atom, type Pid, type Reference } from "@isthmus/etf";
