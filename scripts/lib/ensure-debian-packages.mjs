@@ -12,8 +12,9 @@ const allPeers = {
   packages: [
     ...beam.packages,
     ...["ssl", "public-key", "asn1", "syntax-tools", "tools", "eunit", "inets"].map(erlang),
-    ...["runtime-tools", "dev", "jinterface"].map(erlang),
+    ...["runtime-tools", "dev", "jinterface", "dialyzer"].map(erlang),
     "elixir",
+    "rebar3",
     "default-jdk-headless",
     "gcc",
     "libc6-dev",
@@ -37,6 +38,8 @@ const allPeers = {
   programs: [
     ...beam.programs,
     "elixir",
+    "dialyzer",
+    "rebar3",
     "openssl",
     "java",
     "setfacl",

@@ -26,7 +26,8 @@ export async function requireOtpInPath() {
 
 /**
  * Provides the other Erlang/OTP releases for the tests. It uses the folder in `ISTHMUS_OTP_<release>` if that is set.
- * Otherwise it builds the release from Debian's packages and caches it.
+ * Otherwise it builds the release from Debian's packages and caches it. Such a folder also has `bin/elixir`, `bin/iex` and
+ * `bin/mix`: Elixir 1.18 with OTP 27, and Elixir 1.20 with OTP 29.
  * @returns {Promise<Record<string, string>>} the `ISTHMUS_OTP_<release>` variables for the tests
  */
 export async function ensureOtp() {
@@ -71,14 +72,15 @@ export function withoutErlangVariables(env) {
 
 async function build(release) {
   const folder = join(buildFolder(), String(release));
-  if (existsSync(join(folder, ".otp-matrix"))) return folder;
+  // An older cache has no Elixir, and is built again.
+  if ([".otp-matrix", "bin/elixir"].every((file) => existsSync(join(folder, file)))) return folder;
   if (!isDebian()) return undefined;
   const script = join(root, "scripts", "otp-matrix.sh");
   const env = { OTP_MATRIX_CACHE: join(buildFolder(), "downloads"), ...process.env };
   const ok = await quietStep(
-    `Making Erlang/OTP ${release} in ${folder}`,
+    `Making Erlang/OTP ${release} and Elixir in ${folder}`,
     "bash",
-    [script, String(release), folder],
+    [script, String(release), folder, "elixir"],
     { env },
   );
   return ok ? folder : undefined;
