@@ -1,7 +1,7 @@
 import { type Atom, atom } from "@isthmus/etf";
 import type { Logger } from "@isthmus/wire";
+import type { Rounds } from "../health/rounds.ts";
 import type { Router } from "../router/router.ts";
-import type { Rounds } from "../router/targets/rounds.ts";
 
 /** How often one node of each cluster is asked for its connections, in milliseconds. */
 const TURN_MS = 2000;

@@ -3,7 +3,7 @@
 
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
-import type { NodeWatcher } from "../router/targets/node-watcher.ts";
+import type { NodeWatcher } from "../health/node-watcher.ts";
 import { LIST_SCOPE } from "./list-terms.ts";
 
 const OK = atom("ok");

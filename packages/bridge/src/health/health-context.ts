@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "@isthmus/wire";
-import type { Plan } from "../../plan/plan.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { Rounds } from "./rounds.ts";
 
 /** The part of the routers' shared state that is needed to watch the nodes of a cluster. */
