@@ -1,0 +1,76 @@
+// Node.js trusts only its own list of certificate authorities (CAs), so it refuses a company's CA that every other program on the
+// machine accepts. This file adds the system's CAs for connections that have no `ca` of their own.
+
+import { readdirSync, readFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import tls, { type SecureContext, type SecureContextOptions } from "node:tls";
+
+/** Where Debian, Red Hat, SUSE, Alpine and the BSDs keep their bundle. */
+const BUNDLES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+const FOLDER = "/etc/ssl/certs";
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+/** Client certificates are renewed, so the contexts of old ones must not pile up. */
+const MAX_CONTEXTS = 16;
+
+/** Node.js has this function since 22.15. It is the only way to read the stores of macOS and Windows. */
+const { getCACertificates } = tls as { getCACertificates?: (type: "default" | "system") => string[] };
+
+let authorities: string[] | undefined;
+/** Parsing the certificates blocks the event loop for tens of milliseconds, which is too slow for every request. */
+const contexts = new Map<string, SecureContext>();
+
+/** Whether this Node.js can read the system's CAs. */
+export function readsSystemAuthorities(): boolean {
+  return getCACertificates !== undefined || !["darwin", "win32"].includes(process.platform);
+}
+
+/**
+ * Returns the TLS options to add to a client's own. Without a `ca`, they trust the system's CAs, Node.js's own list and
+ * `NODE_EXTRA_CA_CERTS`, as they were at the first call. With a `ca`, nothing is added.
+ */
+export function defaultTrust(
+  options: Pick<SecureContextOptions, "ca" | "cert" | "key" | "passphrase"> = {},
+): { readonly secureContext?: SecureContext } {
+  const { ca, cert, key, passphrase } = options;
+  if (ca !== undefined) return {};
+  authorities ??= readAuthorities();
+  const id = [cert, key, passphrase].join("\0");
+  const secureContext =
+    contexts.get(id) ??
+    tls.createSecureContext({ ca: authorities, cert, key, passphrase, minVersion: "TLSv1.2" });
+  if (contexts.size >= MAX_CONTEXTS) contexts.clear();
+  contexts.set(id, secureContext);
+  return { secureContext };
+}
+
+/** As in OpenSSL, `SSL_CERT_FILE` replaces the system's bundle, and `SSL_CERT_DIR` its folder. */
+function readAuthorities(): string[] {
+  const { SSL_CERT_FILE: bundle, SSL_CERT_DIR: folders, NODE_EXTRA_CA_CERTS: extra } = process.env;
+  const files = [
+    ...(extra ? [extra] : []),
+    ...(bundle ? [bundle] : BUNDLES),
+    ...(folders || FOLDER)
+      .split(delimiter)
+      .flatMap((folder) => orNothing(() => readdirSync(folder).map((name) => join(folder, name)))),
+  ];
+  const all = [
+    ...(getCACertificates?.("default") ?? tls.rootCertificates),
+    ...orNothing(() => getCACertificates?.("system") ?? []),
+    ...files.flatMap((file) => orNothing(() => readFileSync(file, "latin1").match(CERTIFICATE) ?? [])),
+  ];
+  return [...new Map(all.map((pem) => [pem.replace(/\s/g, ""), pem])).values()];
+}
+
+/** Each system has only some of the files. */
+function orNothing(read: () => string[]): string[] {
+  try {
+    return read();
+  } catch {
+    return [];
+  }
+}
