@@ -3,6 +3,7 @@ import { findErrors } from "../plan/check-options.ts";
 import { compilePlan } from "../plan/plan.ts";
 import type { AnyCheckedOptions, OptionProblem, Warn } from "../plan/problems.ts";
 import { warnAboutSetup } from "../plan/setup-warnings.ts";
+import { findEffects } from "./effects.ts";
 import { warnAboutRoutes } from "./route-warnings.ts";
 import { warnAboutRules } from "./rule-warnings.ts";
 
@@ -53,6 +54,10 @@ function* checkInSteps(
   const plan = compilePlan(options, onStep);
   yield;
   warnAboutSetup(options, warn);
+  for (const [i, { from, to, operations = [] }] of (options.groups ?? []).entries())
+    findEffects({ action: "allow", from: [from], to: [to], operations }, (key, at, effect, name) =>
+      warn(["groups", i, key, at!], effect, name),
+    );
   yield* warnAboutRoutes(plan, warn);
   yield* warnAboutRules(plan, warn);
 }
