@@ -3,10 +3,10 @@ import { contextWith, elixirText } from "@isthmus/core/internal";
 import { Atom, type Term, Tuple } from "@isthmus/etf";
 import { adoptTerm } from "@isthmus/etf/internal";
 import { promiseOf } from "@isthmus/wire";
-import { nextTurn } from "@isthmus/wire/internal";
 import { clientError } from "./errors.ts";
+import { isSurelyString, noteErrorReply } from "./values/error-replies.ts";
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
-import { errorsAreStrings, originOf, shownReplies } from "./values/memory.ts";
+import { originOf, shownReplies } from "./values/memory.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
@@ -26,7 +26,10 @@ export type OkOf<Reply> = 0 extends 1 & Reply // This condition is true only for
 /**
  * Returns the value of a reply `{:ok, value}`. Throws for `:error` and for every tuple that starts with `:error`, such as
  * `{:error, reason}` or the `{:error, step, reason, changes}` of a failed `Ecto.Multi`. Any other reply is returned as it is,
- * including the list `[:ok, 1]` and the string `"error"`.
+ * including the list `[:ok, 1]`.
+ *
+ * The string `"error"` looks like `:error` in JavaScript. It is returned only if it has just arrived and no other request
+ * has an unchecked `:error`. If a server can reply with that string, let it reply `{:ok, "error"}`.
  * @example `const order = ok(await orders.call("get", 42))`
  * @throws IsthmusError `ERROR_REPLY`. `context.reason` holds the reason. If the tuple has more than two elements,
  *   `context.reason` is an array of all elements after `:error`.
@@ -35,9 +38,7 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
   // Accept a promise too. Otherwise `await ok(orders.call(...))` would let every error through.
   const later = promiseOf(reply);
   if (later !== undefined) return later.then(ok) as OkOf<Reply>;
-  // The atom `:error` and the binary "error" both arrive as the JavaScript string "error", so `readReply` notes whether
-  // the reply was a binary. The note is kept for one turn of the event loop, which is long enough for `ok(await ...)`.
-  if (reply === "error" && errorsAreStrings.shift() === true) return reply as OkOf<Reply>;
+  if (reply === "error" && isSurelyString()) return reply as OkOf<Reply>;
   const [tag, ...rest] = elementsOf(adoptTerm(reply));
   const name = tag instanceof Atom ? tag.text : tag;
   if (name === "ok" && rest.length === 1) return rest[0] as OkOf<Reply>;
@@ -107,7 +108,6 @@ export async function readReply(
     if (value === "error" && !isString) throw errorReply(value, undefined);
     return isString ? value : ok(value);
   }
-  if (value === "error" && errorsAreStrings.push(isString) === 1)
-    nextTurn(() => void errorsAreStrings.splice(0));
+  if (value === "error") noteErrorReply(isString);
   return value;
 }
