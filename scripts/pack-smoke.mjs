@@ -205,9 +205,7 @@ async function useTools(folder, packages) {
     const imports = entries.map((entry, at) => `import * as e${at} from "${entry}";\nvoid e${at};\n`);
     writeFileSync(join(app, "program.ts"), imports.join(""));
     const typescript = tool(index === 0 ? "typescript" : `typescript-${version}`, "bin", "tsc");
-    const options = "--noEmit --strict --skipLibCheck --target es2022 --module commonjs --types node".split(
-      " ",
-    );
+    const options = "--noEmit --strict --target es2022 --module commonjs --types node".split(" ");
     await check(`TypeScript ${version}`, [
       typescript,
       ...options,

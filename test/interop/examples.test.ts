@@ -42,6 +42,17 @@ describe("examples/node", () => {
     ]);
   });
 
+  it("census.mjs", async () => {
+    const stranger = await startBeam({ name: "other@127.0.0.1", cookie: "other", epmdPort: epmd.port });
+    const release = await beam.eval("list_to_integer(erlang:system_info(otp_release))");
+    const child = await run("census.mjs", []);
+    const { code } = await child.exited;
+    await stranger.stop();
+    expect(code, child.output).toBe(0);
+    expect(child.output).toMatch(new RegExp(`^shop1@127.0.0.1: OTP ${release}, \\d+ MB$`, "m"));
+    expect(child.output).toMatch(/^other@127.0.0.1: .*cookie/m);
+  });
+
   it("serve-genserver.mjs", async () => {
     const child = await run("serve-genserver.mjs", ["js@127.0.0.1"]);
     await until(() => child.output.includes("serves counter"));

@@ -1,4 +1,5 @@
 import type { IsthmusError, Logger } from "@isthmus/wire";
+import { aliveUntil } from "@isthmus/wire/internal";
 
 /** An event of a topology. */
 export type TopologyEvent =
@@ -132,9 +133,11 @@ export class EventHub<E extends { readonly type: string }> {
         else if (events.length > 0) yield events.shift() as E;
         else if (unread.ended || signal?.aborted) return;
         else
-          await new Promise<void>((resolve) => {
-            unread.wake = resolve;
-          });
+          await aliveUntil(
+            new Promise<void>((resolve) => {
+              unread.wake = resolve;
+            }),
+          );
       }
     } finally {
       signal?.removeEventListener("abort", end);

@@ -70,9 +70,9 @@ export class MergedNodes {
     const nodes = [...new Set(parts.flatMap((part) => part.nodes ?? []))].sort();
     const ports = parts.flatMap((part) => Object.entries(part.endpoints ?? {}));
     const text = [...nodes, ...ports.map(([, { port }]) => port)].join(" ");
-    // Do not report an empty list at startup while some lookups have not answered yet, because they may still find nodes.
+    // Do not report an empty or a final list while some lookups have not answered yet, because they may still find nodes.
     const waiting = parts.some((part) => part.nodes === undefined);
-    const nothing = waiting && text === "" && this.#reported === undefined;
+    const nothing = waiting && (text === "" || this.#context.once) && this.#reported === undefined;
     const changed = !nothing && (error === undefined || text !== this.#reported);
     if (changed) {
       this.#reported = text;

@@ -167,7 +167,7 @@ export class TrunkLink {
     if (!session.idle) {
       await new Promise<void>((resolve) => {
         this.#idleWaiters.push(resolve);
-        timer = this.#clock.after(ms, resolve);
+        timer = this.#clock.after(ms, resolve, { keepAlive: true });
       });
     }
     timer?.cancel();

@@ -3,7 +3,7 @@
 import { AsyncResource } from "node:async_hooks";
 // A test's fake timers replace the global `setImmediate`, but not this import. Our state is shared by the whole
 // process, so a callback that never runs would also break the tests that follow.
-import { setImmediate } from "node:timers";
+import { clearInterval, setImmediate, setInterval } from "node:timers";
 
 const neutral = new AsyncResource("isthmus");
 
@@ -18,4 +18,20 @@ export function detached<T>(run: () => T): T {
 /** Calls `run` after the event loop has polled for input, like `setImmediate`. */
 export function nextTurn(run: () => void): void {
   neutral.runInAsyncScope(setImmediate<[]>, undefined, run);
+}
+
+/**
+ * Keeps the program running until the returned function is called. Our background timers do not do that, so use this
+ * wherever the application awaits something that has no deadline.
+ */
+export function stayAlive(): () => void {
+  const timer = setInterval(() => undefined, 2 ** 30);
+  return () => clearInterval(timer);
+}
+
+/** Keeps the program running until `promise` has settled. */
+export function aliveUntil<T>(promise: Promise<T>): Promise<T> {
+  const release = stayAlive();
+  promise.then(release, release);
+  return promise;
 }

@@ -118,7 +118,7 @@ export interface Process extends AsyncIterable<Term> {
   readonly alive: boolean;
   /** The exit reason, or undefined while the process is alive. */
   readonly exitReason: Term | undefined;
-  /** Resolves with the exit reason. */
+  /** Resolves with the exit reason. Once you have asked for this promise, the program keeps running until then. */
   readonly exited: Promise<Term>;
   /** Whether exits of linked processes arrive as messages `{'EXIT', Pid, Reason}` instead of ending this process. */
   trapExit: boolean;

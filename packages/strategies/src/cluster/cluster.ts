@@ -76,7 +76,10 @@ export interface Cluster extends AsyncDisposable {
    * @returns a function that unsubscribes
    */
   on(listener: ClusterListener): () => void;
-  /** Iterates over future events until `signal` is aborted, the caller leaves the loop, or the cluster stops. */
+  /**
+   * Iterates over future events until `signal` is aborted, the caller leaves the loop, or the cluster stops. Waiting
+   * for an event keeps the program running, which the cluster alone does not.
+   */
   events(options?: EventStreamOptions): AsyncIterableIterator<ClusterEvent | OverflowEvent>;
   /** Stops all topologies and events. Existing connections stay open. It is safe to call more than once. */
   stop(): Promise<void>;

@@ -152,8 +152,7 @@ export class Dialer {
     const { node, connect, clock, timeoutMs } = this.#options;
     const abort = new AbortController();
     const deadline = clock.after(timeoutMs, () => {
-      const message = `Could not connect to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
-      const error = strategiesError("CONNECT_TIMEOUT", message, { context: { node, timeoutMs } });
+      const error = connectTimedOut(node, timeoutMs);
       // Record the failure before aborting, because the hook may ignore its signal.
       if (this.#state === state) this.#failed(state, error);
       abort.abort(error);
@@ -193,8 +192,7 @@ export class Dialer {
 
   #failed(attempt: Connecting, cause: unknown): void {
     const { node, delays, events } = this.#options;
-    const message = `Could not connect to ${node}. Check that it is running and reachable.`;
-    const error = toIsthmusError(cause, "CONNECT_FAILED", message);
+    const error = connectFailed(node, cause);
     const changed = this.#error?.code !== error.code;
     this.#failures += 1;
     this.#error = error;
@@ -227,6 +225,16 @@ export class Dialer {
     });
     this.#state = { is: "waiting", timer, until: clock.now() + ms };
   }
+}
+
+export function connectTimedOut(node: string, timeoutMs: number): IsthmusError {
+  const message = `Could not connect to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
+  return strategiesError("CONNECT_TIMEOUT", message, { context: { node, timeoutMs } });
+}
+
+export function connectFailed(node: string, cause: unknown): IsthmusError {
+  const message = `Could not connect to ${node}. Check that it is running and reachable.`;
+  return toIsthmusError(cause, "CONNECT_FAILED", message);
 }
 
 /** Returns the same delay for every retry. This imitates libcluster, which retries on its next poll. */

@@ -1,12 +1,12 @@
 import { Resolver } from "node:dns";
-import { isIP, isIPv6 } from "node:net";
 import { isDomainName, readSearchList, searchNames } from "@isthmus/epmd-client/internal";
 import type { IsthmusError } from "@isthmus/wire";
 import type { Answer } from "dns-packet";
 import { strategiesError } from "../errors.ts";
 import { canonicalAddress } from "../node-names.ts";
 import { readTextFile } from "../text-file.ts";
-import { askServer, type Reply, type ServerAddress } from "./ask-server.ts";
+import { askServer, type Reply } from "./ask-server.ts";
+import { parseServerAddress } from "./server-address.ts";
 
 /** The record types that strategies use. */
 export type DnsRecordType = "A" | "AAAA" | "SRV";
@@ -54,14 +54,6 @@ export interface ResolverOptions {
   readonly attempts?: number | undefined;
   /** The file with the search list. @default "/etc/resolv.conf" */
   readonly resolvConf?: string | undefined;
-}
-
-/** Parses `10.0.0.10`, `10.0.0.10:53`, `fd00::10` or `[fd00::10]:53`. Returns undefined for anything else. */
-export function parseServerAddress(text: string): ServerAddress | undefined {
-  const [, six, four, port = "53"] = /^(?:\[(.+)\]|([\d.]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
-  const host = six ?? four ?? text;
-  const isAddress = six === undefined ? isIP(host) !== 0 : isIPv6(six);
-  return isAddress && Number(port) >= 1 && Number(port) <= 65_535 ? { host, port: Number(port) } : undefined;
 }
 
 /** Creates a resolver that supports the search list and does not cache. */

@@ -1,6 +1,6 @@
 import { isDomainName, readSearchList, searchNames } from "@isthmus/epmd-client/internal";
 import { expect, it } from "vitest";
-import { parseServerAddress } from "../../src/dns/resolver.ts";
+import { parseServerAddress } from "../../src/dns/server-address.ts";
 import { canonicalAddress } from "../../src/node-names.ts";
 
 it.each([

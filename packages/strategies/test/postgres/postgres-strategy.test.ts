@@ -52,7 +52,12 @@ class FakeConnection {
   }
 }
 
-async function start(options: Partial<PostgresStrategyOptions> = {}, compat = false, passive = false) {
+async function start(
+  options: Partial<PostgresStrategyOptions> = {},
+  compat = false,
+  passive = false,
+  once = false,
+) {
   const server = new FakeServer();
   const clock = new FakeClock();
   const reports: Discovery[] = [];
@@ -73,6 +78,7 @@ async function start(options: Partial<PostgresStrategyOptions> = {}, compat = fa
     signal: abort.signal,
     compat,
     passive,
+    once,
   });
   await settled();
   const advance = async (ms: number) => {
@@ -90,6 +96,13 @@ it("announces itself at once and at every interval", async () => {
   await advance(1);
   await advance(1000);
   expect(server.last.sent).toEqual(["me@h", "me@h", "me@h"]);
+});
+
+it("a single discovery reports only after one interval", async () => {
+  const { server, advance, reports } = await start({}, false, true, true);
+  for (const node of ["a@h", "b@h"]) server.last.events.notified(node);
+  await advance(1000);
+  expect(reports).toEqual([{ ok: true, nodes: ["a@h", "b@h"] }]);
 });
 
 it("reports an empty list only after one interval", async () => {

@@ -1,0 +1,16 @@
+import { atom, charlist, ImproperList, toText, tuple } from "@isthmus/core";
+import { expect, it } from "vitest";
+
+it("reads charlists, binaries and chardata", () => {
+  expect(toText([50, 57])).toBe("29");
+  expect(toText([])).toBe("");
+  expect(toText(Buffer.from("grüße"))).toBe("grüße");
+  expect(toText(new ImproperList([[0x1f600], Buffer.from("a")], Buffer.from("b")))).toBe("😀ab");
+  expect(toText(Array(500_000).fill(97))).toHaveLength(500_000);
+});
+
+it("writes a charlist of code points", () => expect(charlist("ü😀")).toEqual([252, 0x1f600]));
+
+it.each([[50], [atom("a")], [tuple(50)], [[-1]], [[1.5]], [[true]]])("refuses %o", (term) => {
+  expect(() => toText(term)).toThrow(expect.objectContaining({ code: "TEXT_EXPECTED" }));
+});
