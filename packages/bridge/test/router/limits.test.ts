@@ -1,6 +1,9 @@
+import { readFileSync } from "node:fs";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
+import { BroadcastBudget, BroadcastLimit } from "../../src/router/limits/broadcast-limit.ts";
+import { LIMITS } from "../../src/router/limits/cluster-limits.ts";
 import { MessageLimit } from "../../src/router/limits/message-limit.ts";
 import { RelationLimit } from "../../src/router/limits/relation-limit.ts";
 
@@ -42,4 +45,31 @@ it("reports the largest message for a few minutes, and then the largest since", 
   expect([0, 4, 5].map(usage)).toEqual([1000, 1000, 0]);
   limit.fragments.longest = 500;
   expect([6, 9, 10, 14, 15].map(usage)).toEqual([500, 500, 500, 500, 0]);
+});
+
+it("measures a message that arrived in one piece", () => {
+  const limit = new MessageLimit(() => [], { now: () => 0 });
+  limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxMessageBytes: 1000 });
+  expect(limit.check({ bodyStart: 10, bodyEnd: 510, missingBytes: 0 })).toBeUndefined();
+  expect(limit.usage).toBe(0.5);
+});
+
+it("gives the broadcasts for each site a budget, and reports the fullest one", () => {
+  const limit = new BroadcastLimit();
+  limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxBroadcastBytes: 1000 });
+  const [slow, other] = [new BroadcastBudget(limit), new BroadcastBudget(limit)];
+  const release = slow.take(600);
+  other.take(100);
+  expect([other.refusal(600, "PubSub", "north"), limit.usage]).toEqual([undefined, 0.6]);
+  expect([slow.refusal(600, "PubSub", "south")?.code, limit.usage]).toEqual(["BROADCAST_LIMIT", 1]);
+  release();
+  expect([limit.usage, slow.refusal(5000, "PubSub", "south")]).toEqual([0.1, undefined]);
+});
+
+it("the manual's table is the list of limits", () => {
+  const rows = Object.entries(LIMITS).map(
+    ([name, one]) => `| \`${name}\` | ${one.counts} | ${one.maximum} |`,
+  );
+  const page = readFileSync(new URL("../../../../docs/operations.md", import.meta.url), "utf8");
+  expect(/\| limit \| counts .*\n.*\n((?:\|.*\n)+)/.exec(page)?.[1]).toBe(`${rows.join("\n")}\n`);
 });
