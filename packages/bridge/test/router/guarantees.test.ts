@@ -191,56 +191,53 @@ it("dials a node that it has seen in a pid a second time, because discovery may 
   expect(dial.mock.calls.filter(([node]) => node.text === "billing9@billing")).toHaveLength(2);
 });
 
-it("a monitor that was refused at a limit binds its caller to one node until the DOWN is written", async () => {
-  const routes = [{ ...ROUTE, nodes: ["billing1@billing", "billing2@billing"], balance: "round_robin" }];
-  await using two = await startTwoClusters({ routes, limits: { maxRelations: 1 } });
-  two.orders.exit();
-  const servers = [two.billing1, two.clusters.node("billing2")].map((node) => node.spawn({ name: "orders" }));
-  await expect.poll(() => two.clusters.bridge.status().names[0].nodes).toHaveLength(2);
-  const caller = two.shop1.spawn();
-  // This monitor uses up the limit, so the caller's monitor is refused.
-  two.shop1.spawn().monitor(ORDERS);
-  // Hold back all signals from billing, which includes the DOWN for the refused monitor.
-  const billing = two.clusters.bridge.router("billing");
-  let release: () => void;
-  billing.settling = new Promise<void>((resolve) => (release = resolve));
-  const fired = down(caller, ORDERS);
-  for (let i = 0; i < 4; i++) caller.send(ORDERS, i);
-  await expect.poll(() => servers[0].mailboxSize + servers[1].mailboxSize).toBe(4);
-  expect(servers.map((server) => server.mailboxSize).sort()).toEqual([0, 4]);
-  billing.settling = undefined;
-  release();
-  expect((await fired).reason).toBe(SYSTEM_LIMIT);
-});
+describe("the DOWN for a refused monitor", () => {
+  /** Holds back the signals from billing. @returns a function that lets them go on */
+  function holdAnswers(two: TwoClusters): () => void {
+    const billing = two.clusters.bridge.router("billing");
+    let release: () => void;
+    billing.settling = new Promise<void>((resolve) => (release = resolve));
+    return () => {
+      billing.settling = undefined;
+      release();
+    };
+  }
 
-it("the DOWN for a refused monitor waits in a full queue, as long as max_relations allows", async () => {
-  // One node may have a quarter of the relations.
-  await using two = await startTwoClusters({ limits: { maxWaitingBytes: 4000, maxRelations: 8 } });
-  const { near, far, farHere, nearThere } = await pair(two);
-  // Fill the queue from billing1 to shop1 while it is stalled.
-  const billing = two.clusters.bridge.router("billing");
-  let release: () => void;
-  billing.settling = new Promise<void>((resolve) => (release = resolve));
-  for (let i = 0; i < 20; i++) far.send(nearThere, i);
-  await expect.poll(() => two.clusters.log.some(({ message }) => message === "signal dropped")).toBe(true);
-  // Fill the queue in the other direction too, so that the monitors are refused.
-  const reconnect = two.holdBilling();
-  const flooder = two.shop1.spawn();
-  for (let i = 0; i < 20; i++) flooder.send(farHere, i);
-  // For each monitor, the number of messages that had arrived before its DOWN.
-  const arrived = Array.from(
-    { length: 10 },
-    () => new Promise((resolve) => near.monitor(farHere, { onDown: () => resolve(near.mailboxSize) })),
-  );
-  expect(await arrived.at(-1)).toBe(0);
-  billing.settling = undefined;
-  release();
-  const waited = await Promise.all(arrived.slice(0, 2));
-  reconnect();
-  expect(near.mailboxSize).toBeGreaterThan(0);
-  expect(waited).toEqual([near.mailboxSize, near.mailboxSize]);
-  await Promise.all(arrived);
-  expect(two.clusters.bridge.router("shop").limits.relations.total).toBe(0);
+  it("does not wait for the messages of a process whose node is connected", async () => {
+    await using two = await startTwoClusters({ limits: { maxRelations: 1 } });
+    const { near, far, farHere, nearThere } = await pair(two);
+    // This monitor uses up the limit.
+    near.monitor(ORDERS);
+    const release = holdAnswers(two);
+    far.send(nearThere, atom("earlier"));
+    await expect.poll(() => two.clusters.bridge.router("billing").pendingBytes).toBeGreaterThan(0);
+    for (const target of [farHere, ORDERS]) expect((await down(near, target)).reason).toBe(SYSTEM_LIMIT);
+    expect(near.mailboxSize).toBe(0);
+    release();
+    expect(await near.receive()).toBe(atom("earlier"));
+  });
+
+  it("waits for the last messages of a node that has gone, as long as max_relations allows", async () => {
+    // One node may have a quarter of the relations.
+    await using two = await startTwoClusters({ limits: { maxRelations: 12 } });
+    const { near, far, farHere, nearThere } = await pair(two);
+    const release = holdAnswers(two);
+    far.send(nearThere, atom("last"));
+    await expect.poll(() => two.clusters.bridge.router("billing").pendingBytes).toBeGreaterThan(0);
+    await two.billing1.close();
+    const { relations } = two.clusters.bridge.router("shop").limits;
+    const seen: string[] = [];
+    const onDown = ({ reason }: Down) => void seen.push(`${reason.text} after ${near.mailboxSize}`);
+    for (let i = 1; i <= 3; i++) {
+      near.monitor(farHere, { onDown });
+      await expect.poll(() => relations.total + seen.length).toBe(i);
+    }
+    release();
+    await expect
+      .poll(() => seen)
+      .toEqual(["system_limit after 0", "noconnection after 1", "noconnection after 1"]);
+    expect(relations.total).toBe(0);
+  });
 });
 
 it("a message that only mentions a monitor which was told noproc is delivered", async () => {
