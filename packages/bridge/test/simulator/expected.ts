@@ -48,7 +48,9 @@ function verdictUnder(routing: Routing, sent: Sent, { isTrusted, allowsExit }: T
   const hasRoute = to.name.text !== "stock" || routing.routes.some(({ name }) => name === "stock");
   const rule = ruleFor(routing, sent);
   if (rule?.action === "deny" || (isLarge && rule?.maxBytes !== undefined)) return "denied";
-  // A mirror may not have started yet, and a route's rule covers only the route's nodes there.
+  // With full trust, every name of a node can be reached as soon as its mirror has accepted the sender's connection.
+  if (isTrusted && sent.isRegistered && sent.connection.socket !== undefined) return "allowed";
+  // Otherwise a mirror may not have started yet, and a route's rule covers only the route's nodes there.
   if (!isBridge(to.node.text)) return hasRoute || isTrusted || rule !== undefined ? "maybe" : "denied";
   if (!hasRoute) return "denied";
   return rule?.rate === undefined ? "allowed" : "maybe";

@@ -8,7 +8,14 @@ import { Topology } from "./topology.ts";
 import { World } from "./world.ts";
 
 const ROUND_MS = 600_000;
-const PLAIN = { size: 1, hasSites: false, isTrusted: false, groupMode: "members", maxWaitingBytes: 2 ** 26 };
+const PLAIN = {
+  size: 1,
+  maxRelations: undefined,
+  hasSites: false,
+  isTrusted: false,
+  groupMode: "members",
+  maxWaitingBytes: 2 ** 26,
+};
 const KINDS = {
   routes: { groupMode: "fan_out" },
   mirrors: {},

@@ -29,6 +29,10 @@ export interface Sent {
   readonly at: number;
   /** The receiver's monitors of the sender that had reached the sender's node. See {@link Relation.number}. */
   readonly watchedBy: readonly number[];
+  /** Whether a link between the two processes had reached the sender's node. */
+  readonly isLinked: boolean;
+  /** Whether the address is a name on a real node, which had that name. */
+  readonly isRegistered: boolean;
   readonly isOversized: boolean;
   readonly isLarge: boolean;
   /** The filling of its body, which must arrive unchanged. */
@@ -71,6 +75,8 @@ export class History {
   readonly routings: { routing: Routing; from: number; until: number }[] = [];
   /** For each routing, the nodes for which signals were queued when a bridge applied it. */
   readonly queuedAtReload = new Map<Routing, string[]>();
+  /** The {@link Relation.number} of each monitor that has arrived at a node. */
+  readonly monitored = new Set<number>();
   /** The messages that the bridges have logged. */
   readonly logged = new Set<string>();
   /** Violations that were noticed as they happened. */

@@ -4,8 +4,10 @@ import { expect } from "vitest";
 
 const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 
-/** How many histories to run. `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
-export const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
+/** How many histories to run. `npm test` runs fewer. The nightly run asks for many more, and takes the first seed from the date. */
+export const histories = Number(
+  process.env["ISTHMUS_HISTORIES"] ?? (process.env["ISTHMUS_TESTS"] === "essential" ? 150 : 400),
+);
 export const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 
 /** Runs the simulator in a process of its own. @returns its output */

@@ -1,0 +1,46 @@
+import { expect, it } from "vitest";
+import { simulate } from "./simulate.ts";
+
+/**
+ * Scenarios that once broke a guarantee, or that show an exception to one. The checker judges each of them. What the processes see
+ * is written down too, so that a scenario cannot stop reaching its race unnoticed.
+ */
+const SCENARIOS = {
+  // A refusal is sent at once, except that `noconnection` comes after the last messages of a node that has gone.
+  "server sends, waits; caller monitors name, is refused":
+    "caller's monitor ends: system_limit; caller gets a message",
+  "server sends, waits; server's node halts; caller monitors pid":
+    "caller gets a message; caller's monitor ends: noconnection",
+  "server sends, waits; server's node halts; caller links":
+    "caller gets a message; caller's link ends: noconnection",
+  // The `:flush` example, when the monitor is refused and another node answers the call.
+  "balanced: server sends, waits; caller monitors name, is refused; caller casts, is refused; caller calls":
+    "caller's monitor ends: system_limit; caller's call ends: answered; caller gets a message",
+  // A drop breaks the receiver's link too.
+  "server links; caller sends to pid, is refused; caller sends to pid":
+    "server's link ends: system_limit; server gets a message",
+  // The answer is dropped at a mirror whose connection still belongs to the node's earlier run.
+  "mirrors: server's node restarts unnoticed by mirrors; server calls": "server's call ends: noconnection",
+  // The process starts on the restarted node, so its signals cannot be kept in order with those of the old mirror.
+  "sites, mirrors: caller spawns, waits at billing; server's node restarts":
+    "caller's spawn ends: noconnection; caller gets a message",
+  // The other site's bridge must not be left with a monitor of `rex`.
+  "sites: caller calls rex, waits at shop; caller's node disconnects": "caller's call ends: noconnection",
+  // The monitor has taken the bridge's own node, and the answer arrives at the mirror.
+  "caller calls, request waits; mirrors start; oldest goes on, answer is refused":
+    "caller's call ends: system_limit",
+};
+
+it("the written scenarios keep the guarantees", async () => {
+  const output = await simulate(...Object.keys(SCENARIOS).flatMap((scenario) => ["--play", scenario]));
+  const lines = Object.entries(SCENARIOS).map(([scenario, seen]) => `${scenario} => ${seen}`);
+  expect(output.trimEnd().split("\n")).toEqual(lines);
+});
+
+it("all scenarios of up to three steps keep the guarantees", { timeout: 600_000 }, async () => {
+  expect(await simulate("--search", 3)).toMatch(/^\d{5} scenarios, 0 with a violation\n$/);
+});
+
+it("a misspelled step is an error, so that no scenario tests less than it says", async () => {
+  expect(await simulate("--play", "caller casts, wait")).toContain('"caller casts, wait" is not a step.');
+});
