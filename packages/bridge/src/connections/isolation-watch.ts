@@ -82,7 +82,8 @@ export class IsolationWatch {
 
   async #ask(cluster: Router, node: Atom): Promise<void> {
     const { clusters, remoteClusterOf } = this.#context;
-    const peers = (await cluster.health.watcher(node)?.nodes()) ?? [];
+    const peers = await cluster.health.watcher(node)?.nodes();
+    if (peers === undefined) return;
     const others = clusters().filter((other) => other !== cluster);
     const found = peers.flatMap((name) => {
       if (cluster.connected.has(name)) return [];

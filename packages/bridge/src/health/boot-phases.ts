@@ -5,7 +5,7 @@
 
 import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
-import type { NodeWatcher } from "./node-watcher.ts";
+import { canAsk, type NodeWatcher } from "./node-watcher.ts";
 import type { Poll } from "./rounds.ts";
 
 /** The polling interval. To limit the bridge's load, it grows in proportion beyond `NODES_AT_ONCE` nodes. */
@@ -43,17 +43,19 @@ export class BootPhases {
 
   /** Starts polling a node, unless it is polled already. */
   add(watcher: NodeWatcher, connectedAt: number): void {
-    const { peer, isBeam, peerIsBridge } = watcher.connection;
-    if (!isBeam || peerIsBridge || this.#polled.get(peer)?.watcher === watcher) return;
-    let hasInit = false;
+    const { peer } = watcher.connection;
+    if (!canAsk(watcher.connection) || this.#polled.get(peer)?.watcher === watcher) return;
+    let hasPhases = false;
     const poll = async (): Promise<void> => {
       watcher.every(POLL_MS * Math.ceil(this.#polled.size / NODES_AT_ONCE), poll);
-      const status = await watcher.ask("init", "get_status");
-      if (status === undefined && (hasInit || watcher.isOtp !== false)) return;
-      // A node without `init:get_status/0`, such as one written in Node.js, has no boot phases.
-      hasInit = status !== undefined;
-      if (!hasInit) watcher.every(undefined, poll);
-      polled.phase = phaseOf(status, this.#clock.now() - connectedAt);
+      const answer = await watcher.ask("init", "get_status");
+      hasPhases ||= answer.kind === "value";
+      if (answer.kind === "value") polled.phase = phaseOf(answer.value, this.#clock.now() - connectedAt);
+      else if (!hasPhases && (await watcher.runsOtp()) === false) {
+        // A node that does not run OTP, such as one written in Node.js, has no boot phases.
+        watcher.every(undefined, poll);
+        polled.phase = "started";
+      }
     };
     const polled: Polled = { watcher, poll, phase: "starting" };
     this.#polled.set(peer, polled);
@@ -68,7 +70,7 @@ export class BootPhases {
   }
 }
 
-function phaseOf(status: Term | undefined, connectedMs: number): BootPhase {
+function phaseOf(status: Term, connectedMs: number): BootPhase {
   const phase = status instanceof Tuple ? status.elements[0] : undefined;
   if (phase === STOPPING) return "stopping";
   return phase === STARTING && connectedMs < MAX_STARTING_MS ? "starting" : "started";

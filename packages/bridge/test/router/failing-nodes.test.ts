@@ -86,6 +86,15 @@ it.each([0.02, 0.2, 0.5, 1])("names no node when all fail %d of their calls", (s
   }
 });
 
+it.each([false, true])(
+  "first_up blames no node when the second has not done better (ejecting: %s)",
+  (ejects) => {
+    const { run, log } = route("first_up", ejects, [1, 1]);
+    run(60);
+    expect(log).toEqual([]);
+  },
+);
+
 it("first_up returns to its first node when the second fails alike, and leaves it once only the first fails", () => {
   const { run, ejected, failing } = route("first_up", true, [1, 1]);
   run(5);
