@@ -136,11 +136,11 @@ describe.skipIf(kubernetesMissing)("a rollout in Kubernetes", { timeout: 180_000
   });
 
   describe.skipIf(helm === "none")("with the Helm chart", () => {
+    // These tests play the kubelet after Helm has returned, so Helm must not wait. pods.nightly.test.ts does.
     const page = readFileSync(join(root, "deploy/helm/README.md"), "utf8");
-    const [one, pool] = Array.from(page.matchAll(/```sh\n(.*?)\n```/gs), ([, line]) => line!) as [
-      string,
-      string,
-    ];
+    const [one, pool] = Array.from(page.matchAll(/```sh\n(.*?)\n```/gs), ([, line]) =>
+      line!.replace(" --wait", ""),
+    ) as [string, string];
 
     /** Expects the release's image, and a configuration without errors or warnings. */
     async function check(release: string): Promise<void> {

@@ -1,0 +1,102 @@
+{{/* The text that the bridge reads. A file is passed on unchanged, so that only the bridge's own parser decides what it means. */}}
+{{- define "isthmus.config" -}}
+{{- $given := .Values.config | default "" | required "Set config to the bridge's configuration, for example with --set-file config=isthmus.yaml." }}
+{{- if kindIs "string" $given }}{{ $given }}{{ else }}{{ toYaml $given }}{{ "\n" }}{{ end }}
+{{- end }}
+
+{{/*
+One value of the configuration as Helm's parser reads it, for the checks and defaults below. The argument is a list of
+the root context and the keys. The result is empty if the value is missing, or if Helm cannot parse the file.
+`${NAME:-default}` is resolved where the values say what the variable will be, and is otherwise left as it is.
+*/}}
+{{- define "isthmus.setting" -}}
+{{- $root := first . }}
+{{- $value := include "isthmus.config" $root | fromYaml }}
+{{- range rest . }}{{ if kindIs "map" $value }}{{ $value = get $value . }}{{ else }}{{ $value = "" }}{{ end }}{{ end }}
+{{- $value = ternary "" $value (kindIs "invalid" $value) | include "isthmus.text" }}
+{{- $variable := `^\$\{(\w+)(?::-([^${}]*))?\}$` }}
+{{- if regexMatch $variable $value }}
+{{- $found := ternary (regexReplaceAll $variable $value "${2}") "" (empty $root.Values.envFrom) }}
+{{- range $root.Values.env }}
+{{- if eq .name (regexReplaceAll $variable $value "${1}") }}{{ $found = .value | default "" | include "isthmus.text" }}{{ end }}
+{{- end }}
+{{- if not (contains "$(" $found) }}{{ $value = $found | default $value }}{{ end }}
+{{- end }}
+{{- $value }}
+{{- end }}
+
+{{/* If the drain time is unknown, allow the longest. The bridge exits as soon as it has drained. */}}
+{{- define "isthmus.gracePeriod" -}}
+{{- $drain := include "isthmus.setting" (list . "shutdown" "drain_seconds") }}
+{{- if not (include "isthmus.config" . | regexMatch `(?m)^[^#]*drain_seconds`) }}{{ $drain = "10" }}{{ end }}
+{{- if not (kindIs "invalid" .Values.terminationGracePeriodSeconds) }}{{ int .Values.terminationGracePeriodSeconds }}
+{{- else if regexMatch `^[0-9.]+$` $drain }}{{ add 20 (ceil $drain) }}
+{{- else }}3620
+{{- end }}
+{{- end }}
+
+{{- define "isthmus.trunkPort" -}}
+{{- $port := include "isthmus.setting" (list . "trunk" "listen" "port") }}
+{{- $isKnown := regexMatch `^[1-9][0-9]*$` $port }}
+{{- $given := int .Values.trunk.port }}
+{{- if and $isKnown $given (ne $given (int $port)) }}
+{{- fail (printf "trunk.port is %d, but trunk.listen.port in config is %s. Remove trunk.port." $given $port) }}
+{{- else if not (or $isKnown $given) }}
+{{- fail "trunk.enabled needs trunk.listen.port in config. If that port comes from a variable, also set the value trunk.port." }}
+{{- end }}
+{{- $given | default $port }}
+{{- end }}
+
+{{/* Refuses values and configurations that cannot work together in a pod. */}}
+{{- define "isthmus.check" -}}
+{{- $values := include "isthmus.values" . | fromJson }}
+{{- $config := include "isthmus.config" . | fromYaml }}
+{{- $clusters := ternary $config.clusters dict (kindIs "map" $config.clusters) }}
+
+{{- if $values.isPool }}
+{{- if $values.persistence.enabled }}
+{{- fail "A pool cannot have persistence, because its pods would share one state file. Use a separate release with one replica for state_file or people." }}
+{{- end }}
+{{- if $values.trunk.enabled }}
+{{- fail "A pool cannot have trunk.enabled, because each of its bridges needs an address of its own. Use one replica at each site." }}
+{{- end }}
+{{- if not (or (hasKey $config "pool") (hasKey $config "Error")) }}
+{{- fail "With more than one replica, config needs \"pool: {}\", and ${HOSTNAME} in the bridge's node names." }}
+{{- end }}
+{{- range $id, $cluster := $clusters }}
+{{- if kindIs "map" $cluster }}
+{{- if and $cluster.node (not (contains "${" (toString $cluster.node))) }}
+{{- fail (printf "All replicas would be named %v. Put ${HOSTNAME} into clusters.%s.node." $cluster.node $id) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- $writable := list "/dev" }}
+{{- if $values.persistence.enabled }}{{ $writable = append $writable "/var/lib/isthmus" }}{{ end }}
+{{- range $values.volumeMounts }}{{ if not .readOnly }}{{ $writable = append $writable (clean .mountPath) }}{{ end }}{{ end }}
+{{- range $key := list "state_file" "people.record" }}
+{{- $path := include "isthmus.setting" (prepend (splitList "." $key) $) }}
+{{- $absolute := ternary $path (print "/etc/isthmus/" $path) (isAbs $path) | clean }}
+{{- $isFine := or (not $path) (contains "${" $path) (not (get ($values.securityContext | default dict) "readOnlyRootFilesystem")) }}
+{{- range $writable }}{{ if hasPrefix (print . "/") (print $absolute "/") }}{{ $isFine = true }}{{ end }}{{ end }}
+{{- if not $isFine }}
+{{- $advice := ternary "A pool has no persistence, so remove it from config." "Put it in /var/lib/isthmus, and set persistence.enabled=true." $values.isPool }}
+{{- fail (printf "%s is %s, where the bridge cannot write. %s" $key $path $advice) }}
+{{- end }}
+{{- end }}
+
+{{- range $id, $cluster := ternary dict $clusters $values.serviceAccount.automount }}
+{{- $discovery := dict }}
+{{- if kindIs "map" $cluster }}{{ if kindIs "map" $cluster.discovery }}{{ $discovery = $cluster.discovery }}{{ end }}{{ end }}
+{{- $topologies := ternary $discovery.topologies dict (kindIs "map" $discovery.topologies) }}
+{{- range append (values $topologies) $discovery }}
+{{- if kindIs "map" . }}
+{{- $hasOwnAccess := regexMatch `"\w*(master|service_account_path|token_file|cert_file)":` (toJson .config) }}
+{{- if and (regexMatch `(^k|Strategy\.K)ubernetes$` (toString .strategy)) (not $hasOwnAccess) }}
+{{- fail (printf "clusters.%s uses the kubernetes strategy, which needs a token. Set discoveryNamespaces to the namespaces of your nodes, or serviceAccount.name to an account that may watch them." $id) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
