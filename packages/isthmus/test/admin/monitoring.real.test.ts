@@ -34,7 +34,8 @@ it("the alert rules are valid, and fire as their tests expect", () => {
   expect(promtool(["check", "rules", `${folder}alerts.yaml`])).toContain("SUCCESS");
   const tests = fileURLToPath(new URL("alerts.test.yaml", import.meta.url));
   promtool(["test", "rules", tests]);
-  const tested = readFileSync(tests, "utf8");
+  const tested =
+    readFileSync(tests, "utf8") + readFileSync(new URL("pools.real.test.ts", import.meta.url), "utf8");
   const alerts = readFileSync(`${folder}alerts.yaml`, "utf8").matchAll(/alert: (\w+)/g);
   expect(Array.from(alerts, ([, name]) => name!).filter((name) => !tested.includes(name))).toEqual([]);
 });
@@ -64,7 +65,7 @@ it("rules and dashboard use only metrics and labels that the bridge has", async 
     const used = readFileSync(folder + file, "utf8").matchAll(/\b((?:isthmus|nodejs)_\w+)(?:\{(.*?)\})?/g);
     for (const [, name, matchers = ""] of used) {
       expect(labels.has(name!), `${name} in ${file}`).toBe(true);
-      for (const [, label] of matchers.matchAll(/(\w+)\\?(?:=~?)/g))
+      for (const [, label] of matchers.matchAll(/(\w+)\\?!?=/g))
         expect(["instance", "job", ...labels.get(name!)!]).toContain(label);
     }
   }
