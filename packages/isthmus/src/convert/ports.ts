@@ -44,6 +44,25 @@ export function port(module: string, options: Options, old?: boolean) {
         'Node names look like app@10.0.0.1 by default. For names like app@ip-10-0-0-1, set "ip_type: ip_name". For other names, use the custom strategy.';
       return as("ec2", all, comment);
     }
+    // This library connects to every node that epmd lists on the host that is named after the instance ID.
+    case "Cluster.Strategy.EC2Tag": {
+      const { check_interval, ...others } = options;
+      const interval = check_interval === undefined ? {} : { polling_interval: check_interval };
+      const comment =
+        "host_name_fn" in options
+          ? "Your host_name_fn chose the hosts in node names. Set ip_type to match it, or use the custom strategy."
+          : "As in the library, each instance ID must resolve as a host name, and every node on that host is connected.";
+      return as("ec2", { node_basename: "*", ip_type: "instance_id", ...interval, ...others }, comment);
+    }
+    case "Cluster.Strategy.Droplet": {
+      const { tcp } = Object(options["health_check"]) as Options;
+      const ported = as("digitalocean", tcp === undefined ? options : { ...options, health_check: tcp });
+      if (!("polling_interval" in options))
+        ported.comments.push(
+          "The library polled every 5 seconds. isthmus form polls once a minute, to stay within DigitalOcean's rate limit.",
+        );
+      return ported;
+    }
     case "Cluster.EcsStrategy":
     case "ClusterEcs.Strategy":
     case "ClusterECS.Strategy.ServiceName": {
@@ -70,6 +89,7 @@ export function port(module: string, options: Options, old?: boolean) {
     case "LibclusterPostgres.Strategy":
     case "Cluster.Strategy.Postgres": {
       const { ssl_opts, ...others } = options;
+      if (others["password"] === "") delete others["password"];
       const ported = as("postgres", others);
       if (others["ssl"] === true || typeof others["ssl"] === "object") {
         const verify = !JSON.stringify([others["ssl"], ssl_opts]).includes('"verify_none"');

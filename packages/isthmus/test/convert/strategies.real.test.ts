@@ -101,3 +101,39 @@ config :libcluster, topologies: [
     expect.objectContaining({ headers: { authorization: "Bearer k" }, node_basename: "shop" }),
   ]);
 });
+
+it("reproduces the node names of EC2Tag, and the health check of Droplet", async () => {
+  const { yaml } = await converted(`config :libcluster, topologies: [
+  tag: [strategy: Cluster.Strategy.EC2Tag, config: [tag_name: "Group", tag_value: "Backend", check_interval: 9000]],
+  droplets: [strategy: Cluster.Strategy.Droplet, config: [token: System.fetch_env!("TOKEN"), health_check: {:tcp, port: 80}]],
+  local: [strategy: LibclusterPostgres.Strategy, config: [hostname: "db", password: "", channel_name: "shop"]]]`);
+  expect(yaml).not.toContain("Not converted");
+  const { topologies } = await checkForm(yaml, { TOKEN: "t" });
+  expect(Object.values(topologies).map(({ config }) => config)).toEqual([
+    {
+      node_basename: "*",
+      ip_type: "instance_id",
+      polling_interval: 9000,
+      tag_name: "Group",
+      tag_value: "Backend",
+    },
+    { token: "t", health_check: { port: 80 } },
+    { hostname: "db", channel_name: "shop" },
+  ]);
+});
+
+it("checks all options, although a required one is a variable or is missing", async () => {
+  const { topologies } = await converted(`config :libcluster, topologies: [
+  droplets: [strategy: Cluster.Strategy.Droplet,
+    config: [token: System.fetch_env!("TOKEN"), network: :both, ipv6: 7, tag_name: "a", name: "b"]],
+  dns: [strategy: Cluster.Strategy.DNSPoll, config: [polling_interval: -1]]]`);
+  for (const text of [
+    "network of",
+    "ipv6 of",
+    "both tag_name and name",
+    "polling_interval of",
+    "query of dns-poll is missing",
+  ])
+    expect(topologies).toMatch(new RegExp(`^# .*${text}`, "m"));
+  expect(parse(topologies).droplets.config).toEqual({ token: "${TOKEN}", tag_name: "a" });
+});

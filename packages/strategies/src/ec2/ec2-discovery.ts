@@ -16,7 +16,7 @@ export interface Ec2Search {
   readonly tagName: string;
   /** The tag values to match. @default the tag's value on our own instance */
   readonly tagValue: TagValue | undefined;
-  readonly ipType: "private" | "public" | "ipv6" | "ip_name";
+  readonly ipType: "private" | "public" | "ipv6" | "ip_name" | "instance_id";
   readonly filters: Ec2Filters;
   /** @default the region set in the environment, or else the region of our own instance */
   readonly region: string | undefined;
@@ -87,6 +87,7 @@ function filter([name, values]: [string, string | readonly string[]]): Ec2Filter
 function address(instance: Ec2Instance, type: Ec2Search["ipType"]): string | undefined {
   if (type === "private") return instance.PrivateIpAddress;
   if (type === "ip_name") return instance.PrivateIpAddress?.replace(/^/, "ip-").replaceAll(".", "-");
+  if (type === "instance_id") return instance.InstanceId;
   if (type === "public") return instance.PublicIpAddress;
   const all = (instance.NetworkInterfaces ?? []).flatMap(({ Ipv6Addresses }) => Ipv6Addresses ?? []);
   return all.find(({ Ipv6Address }) => Ipv6Address)?.Ipv6Address;

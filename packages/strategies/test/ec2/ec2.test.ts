@@ -168,12 +168,13 @@ describe("requests", () => {
 describe("addresses", () => {
   const instances: FakeInstance[] = [
     { privateIp: "10.0.0.2", publicIp: "203.0.113.2", ipv6: "2001:db8::2" },
-    { privateIp: "10.0.0.3" },
+    { id: "i-0b", privateIp: "10.0.0.3" },
     {},
   ];
   it.each([
     [{}, ["app@10.0.0.2", "app@10.0.0.3"]],
     [{ nodeBasename: "shop", ipType: "public" as const }, ["shop@203.0.113.2"]],
+    [{ ipType: "instance_id" as const }, ["app@i-0b"]],
     [{ ipType: "ip_name" as const }, ["app@ip-10-0-0-2", "app@ip-10-0-0-3"]],
     [{ ipType: "ipv6" as const }, ["app@2001:db8::2"]],
     [

@@ -4,6 +4,7 @@ import type { SignedRequest } from "./sigv4.ts";
 
 /** An instance as the fake describes it. */
 export interface FakeInstance {
+  readonly id?: string;
   readonly privateIp?: string;
   readonly publicIp?: string;
   readonly ipv6?: string;
@@ -112,7 +113,7 @@ function describe(
   );
 }
 
-function xml({ privateIp, publicIp, ipv6, tags = {} }: FakeInstance): string {
+function xml({ id, privateIp, publicIp, ipv6, tags = {} }: FakeInstance): string {
   const element = (name: string, text: string | undefined) =>
     text === undefined ? "" : `<${name}>${text}</${name}>`;
   const tagSet = Object.entries(tags).map(
@@ -120,6 +121,7 @@ function xml({ privateIp, publicIp, ipv6, tags = {} }: FakeInstance): string {
   );
   const addresses = `<ipv6AddressesSet><item>${element("ipv6Address", ipv6)}</item></ipv6AddressesSet>`;
   return [
+    element("instanceId", id),
     element("privateIpAddress", privateIp),
     element("ipAddress", publicIp),
     `<tagSet>${tagSet.join("")}</tagSet>`,
