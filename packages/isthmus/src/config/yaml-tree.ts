@@ -27,6 +27,8 @@ export interface Tree {
   readonly depth: number;
   /** Whether the value has a tag such as `!secret`, which only other tools understand. */
   readonly hasForeignTag: boolean;
+  /** Whether there is an anchor but no value, as in an unquoted `&Billing.delete/1`. */
+  readonly isOnlyAnchor?: boolean;
   readonly scalar?: (Span & { readonly value: unknown; readonly written: string }) | undefined;
   readonly items?: readonly Tree[] | undefined;
   readonly entries?: ReadonlyMap<string, { readonly keyAt: number; readonly value: Tree }> | undefined;
@@ -74,7 +76,8 @@ export class TreeBuilder {
     if (size > MAX_VALUES) throw tooMany(at);
     if (depth > MAX_DEPTH) throw new YamlSyntaxError(at, TOO_DEEP);
     const hasForeignTag = node.tag !== undefined && !node.tag.startsWith("tag:yaml.org,2002:");
-    const tree = { at, size, depth, hasForeignTag, scalar, items, entries };
+    const isOnlyAnchor = node.anchor !== undefined && scalar?.value === null && at === end;
+    const tree = { at, size, depth, hasForeignTag, isOnlyAnchor, scalar, items, entries };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, tree);
     return tree;
   }
