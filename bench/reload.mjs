@@ -13,7 +13,10 @@ import { spread, table } from "./table.mjs";
 
 const COMMAND = await packed("bin/isthmus.js", options.checkout?.[0]);
 
-/** Writes `count` routes and `count` rules. Each `version` has other names, so that a reload cannot reuse anything. */
+/**
+ * Writes `count` routes and a rule for each. A rule that matches no route would measure its warning instead. Each `version` has
+ * other names, so that a reload cannot reuse anything.
+ */
 function write(file, name, count, version) {
   const times = (line) => Array.from({ length: count }, (_, i) => line(`Billing.V${version}.Tenant${i}`));
   const route = (exported) => `  - { from: a, to: b, name: ${exported}, node: b1@${HOST} }`;
@@ -23,7 +26,7 @@ function write(file, name, count, version) {
     route("bench"),
     ...times((tenant) => route(`${tenant}.Orders`)),
     "policy:",
-    ...times((tenant) => `  - { action: deny, names: ${tenant}.Admin }`),
+    ...times((tenant) => `  - { action: deny, names: ${tenant}.Orders, operations: cast }`),
   ];
   writeFileSync(file, lines.join("\n"), { mode: 0o600 });
 }
@@ -65,7 +68,7 @@ async function row(count) {
   const [rounds] = await turns([bridge], async () => {
     write(file, name, count, ++version);
     const check = await timed(() =>
-      promisify(execFile)(process.execPath, [COMMAND, "check", file], { maxBuffer: Infinity }),
+      promisify(execFile)(process.execPath, [COMMAND, "check", "--strict", file], { maxBuffer: Infinity }),
     );
     let reload;
     let longest = 0;

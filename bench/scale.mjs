@@ -4,7 +4,6 @@
 //   node bench/scale.mjs [--checkout DIR [--checkout DIR]] [--only routes,nodes,clusters,members,keys,pids] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
 import { startNode } from "@isthmus/core";
-import { atom, tuple } from "@isthmus/etf";
 import { spread, table } from "./table.mjs";
 
 if (process.argv[2] === "nodes") await nodes(JSON.parse(process.argv[3]));
@@ -84,7 +83,7 @@ async function scale() {
       subject: async (count, which) => {
         const one = await between(which);
         const all = await startNodes(which.name, Array(count).fill("a"));
-        return { ...one, from: all, command: "ask 200", stop: () => [one, all].map(({ stop }) => stop()) };
+        return { ...one, from: all, command: "call 200", stop: () => [one, all].map(({ stop }) => stop()) };
       },
     },
     keys: {
@@ -142,15 +141,16 @@ async function scale() {
   print(table([`CPU time of the bridge, ${unit}`, "", "", "", ""], lines));
 }
 
-/** Runs many nodes in one process. Each line of input says how many requests to keep in flight, and for how long. */
+/** Runs many nodes in one process. Each line of input says how many calls to keep in flight, and for how long. */
 async function nodes(list) {
-  const [ask, up] = [atom("ask"), atom("up")];
+  const request = Buffer.alloc(64);
   let onAnswer;
   const connect = async ({ name, cookie, peer }) => {
     const node = await startNode({ name, cookie, listen: false });
     await node.connect(peer);
-    const self = node.spawn({ onMessage: () => onAnswer() });
-    return () => self.send({ name: "bench", node: peer }, tuple(ask, self.pid, up));
+    // Like `gen_server:call`, this monitors the server, which is most of a call's cost for the bridge.
+    return () =>
+      node.call({ name: "bench", node: peer }, request, { timeoutMs: 60_000 }).then(() => onAnswer());
   };
   const all = [];
   // Connect in batches, because the bridge limits the number of unauthenticated connections.
