@@ -2,7 +2,7 @@ import type { HiddenNode } from "@isthmus/core";
 import { Atom, atom, ExportFun, type Term, Tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
-import { nameProblem } from "./name-problem.ts";
+import { familyProblem, nameProblem } from "./name-problem.ts";
 
 /** Properties of the local BEAM node that are constant while it runs. */
 export interface BeamFacts {
@@ -13,6 +13,8 @@ export interface BeamFacts {
    * one connection makes other nodes disconnect too.
    */
   readonly preventsOverlap: boolean;
+  /** The only kind of address that the node can dial. Undefined if it can dial both, or has a carrier that we do not know. */
+  readonly ipFamily: 4 | 6 | undefined;
 }
 
 /** The timeout for simple queries, which a node answers at once unless it is overloaded. */
@@ -32,6 +34,7 @@ export class BeamCalls {
   readonly node: string;
 
   readonly #epmdPort: number | undefined;
+  #ipFamily: BeamFacts["ipFamily"];
 
   /**
    * @param hidden our own node
@@ -53,30 +56,29 @@ export class BeamCalls {
 
   /** @throws IsthmusError */
   async facts(signal: AbortSignal): Promise<BeamFacts> {
-    const [otp, kernel, flag] = await Promise.all([
+    const [otp, kernel, connectAll, carriers] = await Promise.all([
       this.#call(signal, ASK_MS, "erlang", "system_info", [atom("otp_release")]),
       this.#call(signal, ASK_MS, "application", "get_all_env", [atom("kernel")]),
       this.#call(signal, ASK_MS, "init", "get_argument", [atom("connect_all")]),
+      this.#call(signal, ASK_MS, "init", "get_argument", [atom("proto_dist")]),
     ]);
     const release = Number(charlist(otp));
     if (!Number.isInteger(release)) throw this.#unexpected("erlang:system_info/1");
     const off = (name: string): boolean => setting(kernel, name) === false;
-    // Before OTP 25, this setting was the flag `-connect_all false`, which later releases still accept. The node
-    // reports the flag as `{ok, [["false"]]}`.
-    const flagged =
-      flag instanceof Tuple && Array.isArray(flag.elements[1])
-        ? flag.elements[1].some((values) => Array.isArray(values) && charlist(values[0]) === "false")
-        : false;
+    // Before OTP 25, this setting was the flag `-connect_all false`, which later releases still accept.
+    const flagged = flagValues(connectAll).includes("false");
     const preventsOverlap =
       release >= 25 && !off("prevent_overlapping_partitions") && !off("connect_all") && !flagged;
-    return { release, preventsOverlap };
+    this.#ipFamily = familyOf(flagValues(carriers));
+    return { release, preventsOverlap, ipFamily: this.#ipFamily };
   }
 
   /** Calls `net_kernel:connect_node(Peer)`. @throws IsthmusError `PEER_UNREACHABLE` */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
     const answer = await this.#call(signal, CONNECT_MS, "net_kernel", "connect_node", [atom(peer)]);
     if (answer === true) return;
-    const problem = await nameProblem(this.node, peer, signal, this.#epmdPort);
+    const problem =
+      familyProblem(peer, this.#ipFamily) ?? (await nameProblem(this.node, peer, signal, this.#epmdPort));
     throw isthmusError(
       "PEER_UNREACHABLE",
       `${this.node} could not connect to ${peer}. ${problem ?? `On the host of ${this.node}, check that the host name of ${peer} resolves, and that its epmd and distribution port can be reached. Also check that both nodes have the same cookie.`}`,
@@ -183,4 +185,16 @@ function setting(list: Term, name: string): Term | undefined {
 function charlist(term: Term | undefined): string | undefined {
   if (!Array.isArray(term)) return undefined;
   return (term as readonly Term[]).map((code) => String.fromCharCode(Number(code))).join("");
+}
+
+/** Reads an answer of `init:get_argument/1`, which is `{ok, [["false"]]}` for a flag with one value, or `error`. */
+function flagValues(answer: Term): (string | undefined)[] {
+  const uses = answer instanceof Tuple ? answer.elements[1] : undefined;
+  return Array.isArray(uses) ? (uses as Term[][]).flat().map(charlist) : [];
+}
+
+/** @param carriers the values of `-proto_dist`, which is `inet_tcp` by default */
+function familyOf(carriers: readonly (string | undefined)[]): BeamFacts["ipFamily"] {
+  if (carriers.every((one) => one === "inet_tcp" || one === "inet_tls")) return 4;
+  return carriers.every((one) => one === "inet6_tcp" || one === "inet6_tls") ? 6 : undefined;
 }

@@ -35,6 +35,23 @@ describe("the configuration of isthmus form", () => {
     });
   });
 
+  it.each([
+    [{ RELEASE_NODE: "a b@@" }, "RELEASE_NODE"],
+    [{ DNS_CLUSTER_QUERY: "not a name!" }, "DNS_CLUSTER_QUERY"],
+    [{ LIBCLUSTER_STRATEGY: "gosip" }, "LIBCLUSTER_STRATEGY"],
+    [{ ERL_DIST_PORT: "x" }, "ERL_DIST_PORT"],
+  ])("without a file, a problem of %o names the variable", async (wrong, variable) => {
+    const env = {
+      RELEASE_NODE: "app@10.0.0.5",
+      RELEASE_COOKIE: "biscuit",
+      DNS_CLUSTER_QUERY: "app.internal",
+    };
+    await expect(loadFormConfig(undefined, { ...env, ...wrong })).rejects.toMatchObject({
+      code: "CONFIG_INVALID",
+      message: expect.stringMatching(new RegExp(`^The environment variable ${variable} [^\\n]*$`)),
+    });
+  });
+
   it("needs no file if a release's environment has all settings", async () => {
     const env = { RELEASE_NODE: "app", RELEASE_COOKIE: "release_biscuit", LIBCLUSTER_STRATEGY: "gossip" };
     const more = { LIBCLUSTER_MULTICAST_ADDR: "230.1.1.2", LIBCLUSTER_MULTICAST_PORT: "45000" };
