@@ -34,7 +34,7 @@ case $version in
 esac
 
 packages=(erlang-base erlang-crypto erlang-ssl erlang-public-key erlang-asn1 erlang-syntax-tools erlang-tools
-          erlang-eunit erlang-inets erlang-xmerl erlang-runtime-tools "$@")
+          erlang-eunit erlang-inets erlang-xmerl erlang-runtime-tools erlang-ssh "$@")
 stamp="otp-matrix 1: $version ${packages[*]}"
 
 if [ -f "$dir/.otp-matrix" ] && [ "$(head -n1 "$dir/.otp-matrix")" = "$stamp" ]; then

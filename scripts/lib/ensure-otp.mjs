@@ -72,9 +72,8 @@ export function withoutErlangVariables(env) {
 
 async function build(release) {
   const folder = join(buildFolder(), String(release));
-  // An older cache has no Elixir, and is built again.
-  if ([".otp-matrix", "bin/elixir"].every((file) => existsSync(join(folder, file)))) return folder;
-  if (!isDebian()) return undefined;
+  if (!isDebian()) return existsSync(join(folder, ".otp-matrix")) ? folder : undefined;
+  // The script ends at once if the cache already has the packages that it wants.
   const script = join(root, "scripts", "otp-matrix.sh");
   const env = { OTP_MATRIX_CACHE: join(buildFolder(), "downloads"), ...process.env };
   const ok = await quietStep(

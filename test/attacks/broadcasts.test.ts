@@ -58,14 +58,25 @@ eachArena(oldAndNew({ pubSub: { topics: ["orders:*"] } }), (arena) => {
   });
 });
 
-eachArena(oldAndNew({ pubSub: { topics: ["orders:*"], operations: ["cast"] } }), (arena) => {
-  it("operations allows more, and nothing else", async () => {
-    expect(await arriving(arena(), ["{'$gen_cast', hello}", "plain"])).toBe(2);
-    expect(await arriving(arena(), [`{system, ${FROM}, get_state}`, struct("Message", "event => pay")])).toBe(
-      0,
-    );
-  });
-});
+eachArena(
+  oldAndNew({ pubSub: { topics: ["orders:*"], operations: ["cast"], dispatchers: ["Phoenix.*"] } }),
+  (arena) => {
+    it("a pattern of dispatchers allows the modules that match it", async () => {
+      const { attacker, target } = arena();
+      await attacker.eval(
+        `[isthmus_pubsub:broadcast(<<"orders:eu">>, One, One) || One <- [os, 'Elixir.Phoenix.Other']]`,
+      );
+      await expect.poll(() => target.eval("isthmus_probe:collected(sink)")).toBe("['Elixir.Phoenix.Other']");
+    });
+
+    it("operations allows more, and nothing else", async () => {
+      expect(await arriving(arena(), ["{'$gen_cast', hello}", "plain"])).toBe(2);
+      expect(
+        await arriving(arena(), [`{system, ${FROM}, get_state}`, struct("Message", "event => pay")]),
+      ).toBe(0);
+    });
+  },
+);
 
 eachArena(oldAndNew({ names: ["Elixir.App.*"] }), (arena) => {
   it("a worker that only a route's pattern exports relays no request either", async () => {

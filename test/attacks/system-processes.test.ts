@@ -72,6 +72,17 @@ eachArena(oldAndNew({ functions }), (arena) => {
     await peer.end();
   });
 
+  it("a server whose pid is lower than pids that have been used before is found too", async () => {
+    // A node reuses the slots of its process table, so the order of pids says nothing. Here an old process gets the name.
+    await target("register(old, spawn(isthmus_exported, wait, []))");
+    await attacker(`[Old] = ${exported("pids", "[old]")}, Fate(gen_server:call(${ORDERS}, {spawn_worker}))`);
+    await target(
+      "(fun(Pid) -> unregister(old), register(mnesia_tm, Pid), timer:sleep(500) end)(whereis(old))",
+    );
+    const attack = () => arena().refuses(() => attacker("Old ! marker"));
+    expect(await reached(arena(), "[mnesia_tm]", attack)).toBe("[]");
+  });
+
   it("in an exit reason, it reaches nothing", async () => {
     const attack = () =>
       attacker(

@@ -1,6 +1,7 @@
 %% Functions for a route to export. Several of them give a pid away, as careless code does.
 -module(isthmus_exported).
 -export([whoami/0, echo/1, raise/2, killed/0, linked/0, pids/1, leader/0, exit_with/1, traced/1, log/0, later/1, wait/0]).
+-export([supervisor/1, init/1]).
 
 whoami() -> self().
 
@@ -31,3 +32,10 @@ log() -> logger:error("logged by ~p", [self()]).
 later(To) -> {ok, _} = timer:send_after(1, To, tick), ok.
 
 wait() -> receive stop -> ok end.
+
+%% Starts a supervisor without children, whose name does not say what it is.
+supervisor(Name) ->
+    {ok, Pid} = supervisor:start_link({local, Name}, ?MODULE, []),
+    unlink(Pid).
+
+init([]) -> {ok, {#{}, []}}.

@@ -155,7 +155,8 @@ class Connection implements RawPeer {
     for (;;) {
       const frame = await this.#wire.next();
       if (frame.length === 0) this.frame();
-      else this.received.push(frame);
+      // Like some foreign nodes, this peer ignores the bridge's lookup of OTP's own processes.
+      else if (!frame.includes("erl_prim_loader")) this.received.push(frame);
       this.#arrived();
     }
   }

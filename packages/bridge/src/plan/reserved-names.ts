@@ -26,7 +26,13 @@ export const RESERVED_NAMES: ReadonlySet<string> = new Set(
     "ssl_admin_sup ssl_connection_sup ssl_listen_tracker_sup ssl_manager ssl_pem_cache ssl_server_session_cache_sup",
     "ssl_sup ssl_upgrade_server_session_cache_sup tftp_sup tls_client_ticket_store tls_connection_sup",
     "tls_server_session_ticket_sup tls_server_sup tls_sup",
+    "logger_std_h_ssl_handler ssh_lsocket_sup ssh_sup sshc_sup sshd_sup",
+    "ssl_dist_admin_sup ssl_dist_sup ssl_listen_tracker_sup_dist",
+    "ssl_manager_dist ssl_pem_cache_dist ssl_server_session_cache_sup_dist ssl_upgrade_server_session_cache_sup_dist",
+    "tls_dist_connection_sup tls_dist_server_sup tls_dist_sup tls_server_session_ticket_sup_dist",
     // Elixir
+    "Elixir.ExUnit.CaptureServer Elixir.ExUnit.Server Elixir.ExUnit.Supervisor Elixir.Logger.BackendSupervisor",
+    "Elixir.ExUnit.OnExitHandler Elixir.Mix.ProjectStack Elixir.Mix.State Elixir.Mix.Sync.PubSub Elixir.Mix.TasksServer",
     "Elixir.IEx.Broker Elixir.IEx.Config Elixir.IEx.Pry Elixir.IEx.Supervisor Elixir.Logger",
     "Elixir.Logger.Supervisor Elixir.Mix.Supervisor elixir_code_server elixir_config elixir_sup",
   ].flatMap((names) => names.split(" ")),

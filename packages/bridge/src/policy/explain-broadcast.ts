@@ -35,7 +35,7 @@ export function explainBroadcast(
     const named =
       dispatchers === undefined
         ? "any dispatcher"
-        : `the dispatchers ${[...dispatchers].map(writtenName).join(", ")}`;
+        : `the dispatchers ${dispatchers.map(({ text }) => writtenName(text)).join(", ")}`;
     const isAllowed = verdict.stoppedBy === undefined;
     return [
       isAllowed,

@@ -14,6 +14,7 @@ import { casesOf } from "./cases.ts";
 import { decide, type Question } from "./decide.ts";
 import { findEffects } from "./effects.ts";
 import { KEYS, SETTINGS, UnexportedTargets, warnAboutTrustedRule } from "./idle-rules.ts";
+import { warnAboutOpenPid } from "./open-pids.ts";
 import { deniedEverywhere } from "./outcomes.ts";
 import { warnAboutName, warnAboutSpelling } from "./route-warnings.ts";
 
@@ -51,6 +52,7 @@ export function* warnAboutRules(plan: Plan, warn: Warn): Generator<void> {
     if (cost === 0 || looks < MAX_LOOKS) checkOrder(plan, compiled, directionsOf(compiled), path, warn);
     looks += cost;
     checkNodeConditions(plan, rule, path, warn);
+    if (compiled.subject === "name") warnAboutOpenPid(plan, compiled, directionsOf(compiled), path, warn);
     yield;
   }
 }

@@ -108,7 +108,7 @@ describe("a rule that an earlier one overrules", () => {
     ],
     [allowFunction("orders:get/1"), { action: "deny", rpc: ["orders:get"] }],
   ])("gets none if it still decides something: %j before %j", (first, second) => {
-    expect(warnings(first, second)).toEqual([]);
+    expect(warnings(first, second).filter((text) => !text.includes("the server's pid"))).toEqual([]);
   });
 });
 
@@ -200,4 +200,32 @@ it.each<[Partial<BridgeOptions>, string]>([
 ])("a pool refuses what needs a single bridge: %j", (options, path) => {
   expect(problemsOf({ ...options, pool: {} })).toEqual(only(`error: ${path} cannot be used in a pool`));
   expect(problemsOf(options).filter((text) => text.startsWith("error"))).toEqual([]);
+});
+
+describe("a rule that restricts a name but not the server's pid", () => {
+  const between = { from: ["shop"], to: ["billing"] };
+  const noCasts: PolicyRule = { action: "deny", ...between, names: ["orders"], operations: ["cast"] };
+  const small: PolicyRule = { action: "allow", ...between, names: ["orders"], maxBytes: 100 };
+  const pids = (rule: Partial<PolicyRule>): PolicyRule => ({
+    action: "deny",
+    ...between,
+    pid: true,
+    ...rule,
+  });
+  const problems = (...policy: PolicyRule[]) => problemsOf({ routes: [ORDERS], policy });
+
+  it("gets a warning that names the missing rule", () => {
+    expect(problems(noCasts)).toEqual(only("pid: true, operations: [cast] }"));
+    expect(problems(small)).toEqual(only("operations: [call, cast, info] }"));
+    expect(problems({ ...small, maxBytes: undefined, rate: { perSecond: 1, burst: 1 } } as never)).toEqual(
+      only("does not apply"),
+    );
+    expect(problems(small, pids({ action: "allow", maxBytes: 101 }))).toEqual(only("does not apply"));
+  });
+
+  it("gets none once pids are restricted as well", () => {
+    expect(problems(noCasts, pids({ operations: ["cast"] }))).toEqual([]);
+    expect(problems(small, pids({ action: "allow", maxBytes: 100 }))).toEqual([]);
+    expect(problems({ action: "allow", ...between, names: ["orders"], audit: true })).toEqual([]);
+  });
 });

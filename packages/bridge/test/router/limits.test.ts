@@ -9,9 +9,10 @@ import { RelationLimit } from "../../src/router/limits/relation-limit.ts";
 
 /** The limit of a cluster that has `total` relations, of which one node has `counted`. */
 function relations(counted: number, total: number, isRemote = false) {
-  const source = { peer: atom("shop1@shop"), routerState: { counted, relations: { queued: new Map() } } };
+  const source = { peer: atom("shop1@shop"), routerState: { relations: { queued: new Map() } } };
   const limit = new RelationLimit({ id: "shop", isRemote, connections: () => [source] });
   limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxRelations: 4096 });
+  for (let i = 0; i < counted; i++) limit.count(source, 1);
   limit.total = total;
   return { check: () => limit.check(source), usage: limit.usage };
 }
@@ -20,6 +21,8 @@ it("a node can always have some links and monitors, however many the rest of its
   const tooMany = expect.objectContaining({ code: "RELATION_LIMIT" });
   expect(relations(3, 4096).check).not.toThrow();
   expect(relations(4, 4096).check).toThrow(tooMany);
+  // Made-up node names would otherwise have no end.
+  expect(relations(0, 8192).check).toThrow(tooMany);
   expect(relations(1023, 4095).check).not.toThrow();
   expect(relations(1024, 1024).check).toThrow(tooMany);
   // All nodes of another site share one connection.

@@ -34,6 +34,61 @@ describe("the entry of a PubSub", () => {
     expect(groups[0]!.groups[0]).toBe("'Elixir.my_pubsub.Adapter'");
   });
 
+  const excluding = (topic: string) =>
+    warnings(`phoenix_pubsub: Shop.PubSub, except_topics: ${JSON.stringify(topic)}`);
+
+  it.each([
+    ...["!users:*", "-users:*", "not users:*", "users:", "users/", "users:*, admin:*"],
+    ...[
+      "users:.*",
+      "users:.+",
+      "^users:",
+      ".*:draft",
+      "~r/users/",
+      "/users/",
+      "users:\\d+",
+      "users:[0-9]+",
+      "(users|admin):*",
+      "users:?",
+    ],
+    ...["users:{id}", "users:<id>", "users:#{id}", "users::id", "users:$id", "users:%s", "users:[id]"],
+    ...["users:>", "users.>", "users:+", "users/+/sessions", "users/#", "users:%"],
+  ])("warns that %s does not exclude what it seems to", async (topic) => {
+    expect(await excluding(topic)).toEqual(["misread"]);
+  });
+
+  it.each([
+    "#general",
+    "room:#general",
+    "jobs.*",
+    "users:*",
+    "*:draft",
+    "user:a@b.org",
+    "c++",
+    "faq?",
+    "a/b/c",
+    "notes",
+    "phx:lp:*",
+    "Shop.Order:7",
+  ])("does not warn about the topic %s", async (topic) => {
+    expect(await excluding(topic)).toEqual([]);
+  });
+
+  it("accepts an empty list of topics, and a wildcard in dispatchers", async () => {
+    expect((await load("phoenix_pubsub: Shop.PubSub, presence: true, topics: []")).groups[0]!.topics).toEqual(
+      [],
+    );
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: Shop.*")).toEqual([]);
+    expect(await warnings('phoenix_pubsub: Shop.PubSub, dispatchers: "*"')).toEqual(["all_dispatchers"]);
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: any")).toEqual(["misread"]);
+  });
+
+  it("warns about operations that run code, and refuses those that no payload can be", async () => {
+    const entry = "phoenix_pubsub: Shop.PubSub, topics: a, operations:";
+    expect(await warnings(`${entry} [cast, system]`)).toEqual(["system"]);
+    await expect(load(`${entry} link`)).rejects.toThrow("is not a kind of message");
+  });
+
   it("says that the presences of all topics cross", async () => {
     const config = await load("phoenix_pubsub: Shop.PubSub, topics: a, presence: true");
     expect(describeConfig(config)).toMatch(/presences +of all topics cross/);

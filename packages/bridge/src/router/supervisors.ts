@@ -1,0 +1,65 @@
+// Finds out which registered names belong to supervisors, so that a pattern of names can skip them.
+//
+// A supervisor crashes on any call that it does not know, and takes its application with it. The name does not give it
+// away: `MyApp.Repo`, `MyApp.PubSub` and `MyAppWeb.Endpoint` are all supervisors. So the node is asked.
+
+import { type Atom, atom, parseTerm, Tuple } from "@isthmus/etf";
+import { type Clock, pause } from "@isthmus/wire";
+import { evaluate } from "./evaluate.ts";
+import type { OwnMonitors } from "./own-monitors.ts";
+
+/** How long an answer about a process holds. An answer that nothing has the name holds only until that may have changed. */
+const KNOWN_MS = 60_000;
+const MISSING_MS = 100;
+/** How many names are remembered. A peer could otherwise fill the memory by making up names. */
+const MAX_NAMES = 16_384;
+const SUPERVISORS: readonly unknown[] = [atom("supervisor"), atom("supervisor_bridge")];
+
+/** `[proc_lib:translate_initial_call(Pid) || Pid <- [whereis(Name)], is_pid(Pid)]`. */
+const INITIAL_CALL = parseTerm(`{lc, 0,
+  {call, 0, {remote, 0, {atom, 0, proc_lib}, {atom, 0, translate_initial_call}}, [{var, 0, 'Pid'}]},
+  [{generate, 0, {var, 0, 'Pid'}, {cons, 0, {call, 0, {atom, 0, whereis}, [{var, 0, 'Name'}]}, {nil, 0}}},
+   {call, 0, {atom, 0, is_pid}, [{var, 0, 'Pid'}]}]}`);
+
+/** The supervisors of the node at the other end of one connection, which must run OTP. */
+export class Supervisors {
+  readonly #monitors: OwnMonitors;
+  readonly #clock: Clock;
+  readonly #known = new Map<Atom, { readonly isSupervisor: boolean; readonly until: number }>();
+  readonly #asking = new Map<Atom, Promise<void>>();
+
+  constructor(monitors: OwnMonitors, clock: Clock) {
+    this.#monitors = monitors;
+    this.#clock = clock;
+  }
+
+  /** Whether a supervisor has this name. Call {@link Supervisors.learn} first. */
+  has(name: Atom): boolean {
+    return this.#known.get(name)?.isSupervisor ?? true;
+  }
+
+  /**
+   * Asks the node about a name if necessary.
+   * @param since when the signal to that name arrived
+   * @returns a promise if the signal must wait. Call this method again once it has resolved.
+   */
+  learn(name: Atom, since = this.#clock.now()): Promise<void> | undefined {
+    const known = this.#known.get(name);
+    if (known !== undefined && since < known.until) return undefined;
+    const asking = this.#asking.get(name) ?? this.#ask(name);
+    this.#asking.set(name, asking);
+    return asking;
+  }
+
+  async #ask(name: Atom): Promise<void> {
+    const answer = await evaluate(this.#monitors, INITIAL_CALL, { Name: name });
+    if (typeof answer !== "string") {
+      const [call] = answer;
+      const isSupervisor = call instanceof Tuple && SUPERVISORS.includes(call.elements[0]);
+      if (this.#known.size >= MAX_NAMES) this.#known.clear();
+      const until = this.#clock.now() + (call === undefined ? MISSING_MS : KNOWN_MS);
+      this.#known.set(name, { isSupervisor, until });
+    } else if (answer !== "closed") await pause(this.#clock, MISSING_MS);
+    this.#asking.delete(name);
+  }
+}
