@@ -90,8 +90,8 @@ function bridgeOptions(config: BridgeConfig) {
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
   // `bridge.reload` keeps the old value of an omitted option. Pass the defaults explicitly, so that removing a key from
   // the file resets the option.
-  const { tracing, people, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
-  return { ...all, tracing, people, pool, silentAfterMs } satisfies {
+  const { boundary = "standard", tracing, people, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
+  return { ...all, boundary, tracing, people, pool, silentAfterMs } satisfies {
     readonly [Key in keyof AnyBridgeOptions]: AnyBridgeOptions[Key] | undefined;
   };
 }

@@ -1,4 +1,5 @@
 import { isIsthmusError, type Logger } from "@isthmus/wire";
+import { type Grant, grantOfGroup } from "../plan/grants.ts";
 import type { GroupOptions } from "../plan/options.ts";
 import { anyMatches, groupPattern, type Pattern } from "../plan/pattern.ts";
 import { pubSubOf } from "../plan/pub-subs.ts";
@@ -42,6 +43,8 @@ export interface BroadcastStatus extends Pick<GroupOptions, "topics" | "exceptTo
 export class GroupEntry {
   /** A reload may replace the keys that filter broadcasts, without disturbing the groups. */
   options: GroupOptions;
+  /** What the strict boundary allows for the members. */
+  grant: Grant;
   /** The Phoenix.PubSub that the entry forwards. */
   readonly pubSub: string | undefined;
   /** The numbers of groups and memberships that this entry currently exports. */
@@ -52,8 +55,9 @@ export class GroupEntry {
   #leftOut = 0;
   #logged = false;
 
-  constructor(options: GroupOptions, logger: Logger) {
+  constructor(options: GroupOptions, logger: Logger, index = 0) {
     this.options = options;
+    this.grant = grantOfGroup(options, index);
     this.pubSub = pubSubOf(options);
     this.#patterns = options.groups.map(groupPattern);
     this.#logger = logger;

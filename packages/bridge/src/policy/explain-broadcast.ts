@@ -31,7 +31,8 @@ export function explainBroadcast(
       .find(({ allows }) => !allows && plan.options.policyMode !== "log");
     if (denying !== undefined) return [false, `${pubSub}: ${denying.id} denies all messages to its workers`];
     const verdict = decideBroadcast(filters, { pubSub, topic })!;
-    const { dispatchers } = filters.find(({ id }) => id === verdict.entry)!;
+    const filter = filters.find(({ id }) => id === verdict.entry)!;
+    const { dispatchers } = plan.boundary === "strict" && !plan.bridges.has(to) ? filter.strict : filter;
     const named =
       dispatchers === undefined
         ? "any dispatcher"

@@ -6,6 +6,7 @@ import { OPERATIONS, type Operation } from "../plan/operations.ts";
 import type {
   AnyBridgeOptions,
   AnyRouteOptions,
+  Boundary,
   GroupOptions,
   MirrorOptions,
   PairOptions,
@@ -20,6 +21,7 @@ import { advise } from "./advise.ts";
 import { type Case, casesOf } from "./cases.ts";
 import { ANY_NODE, decide, functionExports, type Passed, type Question } from "./decide.ts";
 import { explainBroadcast } from "./explain-broadcast.ts";
+import { strictDenialOf } from "./explain-strict.ts";
 import { OPERATION } from "./operation.ts";
 
 /** The part of a configuration that {@link explain} needs. */
@@ -31,6 +33,7 @@ export interface Explained<Route extends AnyRouteOptions = RouteOptions> {
   readonly pairs?: readonly PairOptions[];
   readonly policy: readonly PolicyRule[];
   readonly policyMode: PolicyMode;
+  readonly boundary?: Boundary | undefined;
 }
 
 /** The explanation of a signal, or an error message if the question is invalid. */
@@ -84,7 +87,14 @@ export function explain(config: Explained<AnyRouteOptions>, text: string): Answe
 }
 
 /** Whether a signal is forwarded. With `policy_mode: log`, that includes denied signals other than function calls. */
-function crosses({ options }: Plan, { rule, isExported, question }: Case): boolean {
+function crosses(plan: Plan, one: Case): boolean {
+  return (
+    passesRules(plan, one) &&
+    !(plan.boundary === "strict" && strictDenialOf(plan, one.question) !== undefined)
+  );
+}
+
+function passesRules({ options }: Plan, { rule, isExported, question }: Case): boolean {
   return isExported && (rule.allows || (options.policyMode === "log" && question.subject !== "rpc"));
 }
 
@@ -103,7 +113,9 @@ function describeCases(plan: Plan, cases: readonly Case[]): string[] {
       fromNode === ANY_NODE && toNode === ANY_NODE && "for other nodes",
       isAtMirror && "at a mirror",
     ];
-    const why = one.isExported ? `${one.rule.id} decides` : "nothing exports it there";
+    const strict =
+      passesRules(plan, one) && !crosses(plan, one) ? strictDenialOf(plan, one.question) : undefined;
+    const why = strict ?? (one.isExported ? `${one.rule.id} decides` : "nothing exports it there");
     return `${resultOf(plan, one)} ${where.filter(Boolean).join(" ")}: ${why}`;
   });
   const names = cases.flatMap((one) => describeRenaming(plan, one));
@@ -121,6 +133,8 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const first = cases[0]!;
   const { question, rule, isExported } = first;
   const { from, to } = question;
+  const strict = passesRules(plan, first) ? strictDenialOf(plan, question) : undefined;
+  if (strict !== undefined && plan.boundary === "strict") return [strict, ...describeExceptions(question)];
   const trace: Passed[] = [];
   decide(plan, question, trace);
   const isTrusted = plan.rules.isTrusted(from, to);
@@ -128,6 +142,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const lines = [`${rule.id} decides${reason === undefined ? "" : `: ${reason}`}`];
   if (question.operation === OPERATION.CALL && !rule.has(OPERATION.CALL))
     lines.push("the rule denies monitor, and every call starts with a monitor");
+  if (strict !== undefined) lines.push(`with boundary: strict, ${strict}`);
   const others = new Set(cases.flatMap((one) => (one.rule === rule ? [] : [one.rule.id])));
   if (others.size > 0)
     lines.push(`for some nodes, ${[...others].join(" or ")} decides instead, with the same result`);
@@ -141,6 +156,15 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY && question.subject === "name");
   const operation = rule.allows ? "call" : OPERATIONS[question.operation]!;
   return [...lines, ...howToAllow(plan, question, operation, lacksRoute ? undefined : rule.id)];
+}
+
+/** The question does not say which pid it is about, and some pids get more than others. */
+function describeExceptions({ subject, operation }: Question): string[] {
+  if (subject !== "pid") return [];
+  if (operation === OPERATION.REPLY) return ["a call that is still open gets its one answer without a rule"];
+  return [
+    "the members of an exported group get calls, casts and whatever their entry lists under operations",
+  ];
 }
 
 function missingExport({ from, subject, toNode }: Question, shown: string): string {

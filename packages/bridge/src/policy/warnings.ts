@@ -1,4 +1,5 @@
 import { setImmediate } from "node:timers/promises";
+import { warnAboutBoundary } from "../plan/check-boundary.ts";
 import { findErrors } from "../plan/check-options.ts";
 import { compilePlan } from "../plan/plan.ts";
 import type { AnyCheckedOptions, OptionProblem, Warn } from "../plan/problems.ts";
@@ -54,6 +55,7 @@ function* checkInSteps(
   const plan = compilePlan(options, onStep);
   yield;
   warnAboutSetup(options, warn);
+  warnAboutBoundary(options, warn);
   for (const [i, { from, to, operations = [] }] of (options.groups ?? []).entries())
     findEffects({ action: "allow", from: [from], to: [to], operations }, (key, at, effect, name) =>
       warn(["groups", i, key, at!], effect, name),
