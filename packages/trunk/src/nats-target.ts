@@ -29,7 +29,10 @@ export interface NatsOptions {
  * only their host and port.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
-export function natsTarget({ servers, token, user, password, tls }: NatsOptions): object {
+export function natsTarget({ servers, token, user, password, tls }: NatsOptions): {
+  readonly servers: readonly string[];
+  readonly tls?: object;
+} {
   const urls = [servers].flat().map(parseServer);
   const logins = new Map(
     urls.map(({ username, password }) => [`${username}:${password}`, { username, password }]),

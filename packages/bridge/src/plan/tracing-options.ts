@@ -23,7 +23,7 @@ export interface OtlpOptions {
   readonly gzip?: boolean;
   /** How long one request may take. @default 10000 */
   readonly timeoutMs?: number;
-  /** Certificates for an `https` URL. @default Node.js's certificate authorities, and no client certificate */
+  /** Certificates for an `https` URL. @default the system's certificate authorities, and no client certificate */
   readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key">;
 }
 
