@@ -128,6 +128,7 @@ export class Sites {
 
   #close(cluster: RemoteCluster, link: TrunkLink): void {
     this.#links.delete(cluster);
+    this.#options.people.end(cluster.joined.id);
     link.close();
   }
 

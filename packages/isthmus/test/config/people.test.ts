@@ -40,7 +40,7 @@ it.each([
     `site: prod, sites: { alice: { secret: x${SECRET} } },`,
     "people.allow.alice is also the name",
   ],
-  ["alice:", "alice.smith:", "is not a valid name"],
+  ["alice:", "alice@shop:", "is not a valid name"],
   [SECRET, "short", "people.allow.alice.secret is not valid"],
   ["{ alice:", `{ bob: { secret: ${SECRET} }, alice:`, "is also the secret of bob"],
   ["cluster: shop", "cluster: shops", "people.cluster names no local cluster. Use one of: shop."],
