@@ -1,4 +1,5 @@
 // `isthmus attach` on loopback: its messages, its environment, the record, and what a person cannot reach.
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -58,6 +59,7 @@ const record = (): Record<string, string>[] =>
     .split("\n")
     .filter(Boolean)
     .map((line) => JSON.parse(line));
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 const status = async () => JSON.parse((await bridge.get("/status")).text);
 
 function launch(args: readonly string[], env: Record<string, string | undefined> = {}) {
@@ -176,6 +178,66 @@ it("runs a command without the token, and ends with its status", async () => {
   expect(await attach(killed, { ISTHMUS_TOKEN: undefined })).toMatchObject({ status: 137 });
 });
 
+it("trusts the system's CAs and NODE_EXTRA_CA_CERTS, unless --ca is given", async () => {
+  const file = join(files.folder, "ca.pem");
+  for (const env of [{ SSL_CERT_FILE: file }, { SSL_CERT_DIR: files.folder }, { NODE_EXTRA_CA_CERTS: file }])
+    expect(await attach([url, "--", "true"], env)).toMatchObject({ status: 0 });
+  const other = files.write("other.pem", makeCertificates("other")[0]!.ca);
+  const refused = await attach([url, "--ca", other, "--", "true"], { SSL_CERT_FILE: file });
+  expect(refused.output).toContain("ATTACH_CA_UNKNOWN");
+});
+
+it("passes piped input to a command that is no remote shell, and reads a token from a pipe", () => {
+  const line = 'echo piped | "$@" --token-file <(echo "$TOKEN") -- cat';
+  const output = execFileSync(
+    "bash",
+    ["-c", line, "bash", process.execPath, command, "attach", ...trusted()],
+    {
+      env: { ...process.env, TOKEN: `alice:${SECRET}`, TMPDIR: files.folder },
+      stdio: "pipe",
+    },
+  );
+  expect(String(output)).toBe("piped\n");
+});
+
+it("a name may have a dot, and adding or removing it is recorded", async () => {
+  const secret = `smith-${SECRET}`;
+  await reload(config(`${ALICE}\n    alice.smith: { secret: ${secret} }`));
+  const code = `io:format("~p", [erpc:call(N, erlang, node, [self()])])`;
+  const { output } = await attach(evaluate("erl", code), { ISTHMUS_TOKEN: `alice.smith:${secret}` });
+  expect(output).toContain("'alice_smith-1@127.0.0.1'");
+  await reload(config(ALICE));
+  const events = record().filter(({ person }) => person === "alice.smith");
+  expect(events.map(({ event }) => event)).toEqual(["added", "attached", "call", "detached", "removed"]);
+});
+
+it("keeps nothing about the cluster's nodes for a person who is not attached", async () => {
+  const own = await startBridge({
+    clusters: {
+      shop: {
+        node: "door@127.0.0.1",
+        cookie: "pods",
+        listen: { host: "127.0.0.1" },
+        epmd: { port: epmd.port },
+      },
+    },
+    routes: [],
+    trunk: { site: "prod", sites: {}, listen: { host: "127.0.0.1", port: 0 } },
+    people: {
+      cluster: "shop",
+      record: join(files.folder, "absent.jsonl"),
+      allow: { alice: { secret: SECRET } },
+    },
+  });
+  const pod = await startBeam({ name: "pod@127.0.0.1", cookie: "pods", epmdPort: epmd.port });
+  try {
+    expect(await pod.eval("net_adm:ping('door@127.0.0.1')")).toBe("pong");
+    expect(own.router("alice").map.size).toBe(0);
+  } finally {
+    await Promise.all([own.close(), pod.stop()]);
+  }
+});
+
 it("commands that start at the same time share one connection", async () => {
   const before = record().length;
   const all = await Promise.all([stayOpen(), stayOpen(), stayOpen()]);
@@ -190,14 +252,16 @@ it("commands that start at the same time share one connection", async () => {
 });
 
 eachOtp("the record", ({ erl }) => {
-  it("has every call and spawn, with hashes for code and a limit on the line", async () => {
+  it("has every call and spawn, with hashes for compiled code and for what is cut off", async () => {
     const before = record().length;
     const code = `[erpc:call(N, erlang, abs, [-1]) || _ <- lists:seq(1, 300)],
       spawn(N, timer, sleep, [1]),
       gen_server:cast({runtime_server, N}, {evaluate_code, elixir, <<"1 + 1">>}),
       gen_server:call({rex, N}, {call, erlang, abs, [-2], user}),
-      erpc:call(N, erlang, is_function, [fun() -> ok end]),
-      erpc:call(N, erlang, is_binary, [<<"FOR1 module">>]),
+      Captured = <<"a captured value">>,
+      erpc:call(N, erlang, is_function, [fun() -> Captured end]),
+      erpc:call(N, erlang, is_binary, [<<"FOR1", 4:32, "BEAM">>]),
+      erpc:call(N, erlang, is_binary, [<<"FOR1 = source">>]),
       erpc:call(N, erlang, is_binary, [binary:copy(<<"x">>, 1000000)]),
       erpc:call(N, erlang, length, [lists:seq(1, 200000)])`;
     expect(await attach(evaluate(erl, code))).toMatchObject({ status: 0 });
@@ -210,10 +274,48 @@ eachOtp("the record", ({ erl }) => {
       { event: "spawn", function: "timer:sleep/1", text: "[1]" },
       { event: "input", to: "runtime_server", text: expect.stringContaining('<<"1 + 1">>') },
       { ...call, function: "erlang:abs/1", text: "[-2]" },
-      { text: expect.stringMatching(/^\[#Fun<erl_eval sha256:\w{64}>\]$/) },
-      { text: `[#Module<sha256:${createHash("sha256").update("FOR1 module").digest("hex")}>]` },
-      { text: `[<<"${"x".repeat(7996)}`, truncated: true },
-      { function: "erlang:length/1", truncated: true },
+      { text: expect.stringMatching(/^\[#Fun<erl_eval sha256:\w{64}>\(.*a captured value.*\)\]$/) },
+      { text: `[#Module<sha256:${sha256("FOR1\0\0\0\x04BEAM")}>]` },
+      { text: '[<<"FOR1 = source">>]' },
+      {
+        text: `[<<"${"x".repeat(7996)}`,
+        truncated: true,
+        sha256: sha256(`[<<"${"x".repeat(1_000_000)}">>]`),
+      },
+      { function: "erlang:length/1", truncated: true, sha256: expect.stringMatching(/^\w{64}$/) },
+    ]);
+  });
+
+  it("has links, their exit signals, group leaders, and io replies that nobody has asked for", async () => {
+    const before = record().length;
+    const code = `P = spawn(N, timer, sleep, [infinity]),
+      erpc:call(N, io, format, ["printed~n"]),
+      link(P), unlink(P),
+      group_leader(self(), P),
+      {some_name, N} ! {io_reply, hidden, ok},
+      P ! {io_reply, make_ref(), ok},
+      Ref = monitor(process, P),
+      spawn(fun() -> link(P), exit(through_the_link) end),
+      receive {'DOWN', Ref, _, _, through_the_link} -> ok end`;
+    expect(await attach(evaluate(erl, code))).toMatchObject({ status: 0 });
+    await until(() => record().at(-1)?.["event"] === "detached", "alice has left");
+    const [attached, ...lines] = record().slice(before);
+    const toProcess = {
+      session: attached!["session"],
+      node: "shop1@127.0.0.1",
+      to: expect.stringMatching(/^#Pid<shop1@/),
+    };
+    expect(lines).toMatchObject([
+      { event: "spawn" },
+      { event: "call", function: "io:format/1" },
+      { ...toProcess, event: "link" },
+      { ...toProcess, event: "unlink" },
+      { ...toProcess, event: "group_leader", text: expect.stringMatching(/^#Pid</) },
+      { event: "message", to: "some_name", text: "{io_reply, hidden, ok}" },
+      { ...toProcess, event: "message" },
+      { ...toProcess, event: "link" },
+      { ...toProcess, event: "exit", link: true, text: "through_the_link" },
+      { event: "detached", reason: "left" },
     ]);
   });
 });
@@ -236,7 +338,7 @@ it("a laptop reaches only its cluster, even if a rule applies to any cluster", a
     );
     expect(await me.eval(call(NODE))).toBe("'shop1@127.0.0.1'");
     expect(await me.eval(call("isthmus@127.0.0.1"))).toContain("undef");
-    expect(bridge.output).toMatch(/"cluster":"alice".*erlang:node\/0.*signal denied/);
+    await until(() => /"cluster":"alice".*erlang:node\/0.*signal denied/.test(bridge.output), "it is denied");
     expect(
       near
         .status()
@@ -259,7 +361,7 @@ it("a reload opens the record again, and a new secret or an empty list ends the 
   expect((await status()).bridge.people.attached).toHaveLength(1);
   await reload(config(`${ALICE.replace("alice-", "other-")}`));
   expect(await first.ended).toBe(1);
-  expect(record()).toMatchObject([{ event: "detached" }, { event: "refused" }]);
+  expect(record()).toMatchObject([{ event: "detached", reason: "secret changed" }, { event: "refused" }]);
   await reload(config(ALICE));
   const second = await stayOpen();
   await reload(config(""));

@@ -55,6 +55,7 @@ describeNetwork("isthmus attach, with real releases", () => {
       await outage;
       await first.host.plug();
       await alice.type("kept * 1000", "42000");
+      await prints(alice.process, "Connected again. The session goes on");
 
       web1.file("isthmus.yaml", `${prod.yaml.replace(/ +bob: .*\n/, "")}typo: 1\n`);
       prod.bridge.signal("SIGHUP");
@@ -78,7 +79,8 @@ describeNetwork("isthmus attach, with real releases", () => {
             { person: "bob", event: "call", node: "shop@10.0.0.12", function: "shell:start/0" },
             { person: "bob", event: "input", node: "shop@10.0.0.12", text: "Kept + 2 ." },
             { person: "alice", event: "resumed" },
-            { person: "bob", event: "detached" },
+            { person: "bob", event: "detached", reason: "revoked" },
+            { person: "alice", event: "detached", reason: "left" },
             { person: "bob", event: "refused", address: "10.0.0.14" },
           ].map((line) => expect.objectContaining(line)),
         ),
@@ -101,6 +103,7 @@ describeNetwork("isthmus attach, with real releases", () => {
       expect(await opener.stop()).toMatchObject({ code: 0 });
       await shell.type("{node(), 6 * 700}", "4200");
       expect(shell.process.output).toContain("iex(shop@web1)");
+      await shell.press("Shop.eventu\t", "ally");
 
       // Each run has another random node name, but production sees the same name again.
       const code = "IO.inspect({node(), node(Process.group_leader())})";
@@ -131,7 +134,8 @@ describeNetwork("isthmus attach, with real releases", () => {
       expect(refused.output).toContain("alice is already attached from 10.0.0.13. Add --replace");
       const replacing = await prod.attach(second, "alice", "--replace");
       await prints(replacing, "Press Ctrl+C");
-      await prints(shell.process, "alice has attached from another machine");
+      expect(await shell.process.exited).toMatchObject({ code: 1 });
+      expect(shell.process.output).toContain("alice has attached from another machine");
 
       // A broken connection does not keep the person out.
       await second.host.unplug();
@@ -139,5 +143,9 @@ describeNetwork("isthmus attach, with real releases", () => {
       const failing = await prod.attach(first, "alice", "--", script, "rpc", 'raise "on purpose"');
       expect(await failing.exited).toMatchObject({ code: 1 });
       expect(failing.output).toContain("(RuntimeError) on purpose");
+      expect(events("detached").slice(0, 2)).toMatchObject([
+        { reason: "replaced" },
+        { reason: "connection lost" },
+      ]);
     }));
 });

@@ -5,7 +5,6 @@ import { dirname } from "node:path";
 import { command } from "../e2e/bridge-command.ts";
 import { type Env, fromManual, type Machine, type Machines, prints } from "../releases/machines.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
-import { makeCertificates } from "../trunk/certificates.ts";
 
 export const PAGE = "docs/attach.md";
 export const SECRETS = { alice: "alice-0123456789abcdef", bob: "bob:0123456789abcdef" };
@@ -17,6 +16,8 @@ const FIREWALL = `table inet laptops { chain in { type filter hook input priorit
 /** A command that runs on a terminal of its own. */
 export interface Terminal {
   readonly process: OwnedProcess;
+  /** Presses keys, and waits until the terminal shows `expected`. */
+  press(keys: string, expected: string): Promise<void>;
   /** Types a line, and waits until the terminal shows `expected`. */
   type(line: string, expected: string): Promise<void>;
 }
@@ -24,6 +25,8 @@ export interface Terminal {
 let terminals = 0;
 
 export async function startProduction({ web1, web2 }: Machines, names: "long" | "short") {
+  // A test chooses its Elixir through PATH.
+  const env = { PATH: process.env["PATH"]! };
   const hosts = names === "long" ? ["10.0.0.11", "10.0.0.12"] : ["web1", "web2"];
   const nodes = hosts.map((host) => `shop@${host}`);
   const releases = await Promise.all(
@@ -31,21 +34,27 @@ export async function startProduction({ web1, web2 }: Machines, names: "long" | 
       await machine.host.run("nft", "-f", machine.file("firewall.nft", FIREWALL));
       const distribution = names === "long" ? "name" : "sname";
       return machine
-        .install({ RELEASE_COOKIE: COOKIE, RELEASE_DISTRIBUTION: distribution, RELEASE_NODE: nodes[i]! })
+        .install({
+          ...env,
+          RELEASE_COOKIE: COOKIE,
+          RELEASE_DISTRIBUTION: distribution,
+          RELEASE_NODE: nodes[i]!,
+        })
         .start();
     }),
   );
-  const { cert, key, ca } = makeCertificates("10.0.0.11")[0]!;
-  web1.file("door.pem", cert);
-  web1.file("door.key", key);
-  const folder = dirname(web1.file("alice", `${SECRETS.alice}\n`));
+  const setup = fromManual(PAGE, "umask 077").replace("DNS:prod.example.com", "IP:10.0.0.11");
+  const folder = dirname(web1.file("setup.sh", setup));
+  await web1.run("sh", ["-e", "setup.sh"]);
+  web1.file("alice", `${SECRETS.alice}\n`);
+  const ca = readFileSync(`${folder}/door.pem`, "utf8");
   const manual = fromManual(PAGE, "# isthmus.yaml")
-    .replace(/\/run\/secrets|\/var\/log\/isthmus/g, folder)
     .replaceAll("10.0.0.11", hosts[0]!)
     .replaceAll("10.0.0.12", hosts[1]!);
   const yaml = `${manual}    bob: { secret: "${SECRETS.bob}" }\n`;
   web1.file("isthmus.yaml", yaml);
-  const bridge = await web1.isthmus("isthmus run isthmus.yaml", { SHOP_COOKIE: COOKIE });
+  const startBridge = () => web1.isthmus("isthmus run isthmus.yaml", { SHOP_COOKIE: COOKIE });
+  const bridge = await startBridge();
   for (const node of nodes) await prints(bridge, `"node":"${node}","hidden":false`);
   await releases[0]!.rpc(`Node.connect(:"${nodes[1]}")`);
 
@@ -54,6 +63,7 @@ export async function startProduction({ web1, web2 }: Machines, names: "long" | 
     ...args,
   ];
   const envOf = (machine: Machine, person: keyof typeof SECRETS): Env => ({
+    ...env,
     ISTHMUS_TOKEN: `${person}:${SECRETS[person]}`,
     TMPDIR: dirname(machine.file("ca.pem", ca)),
   });
@@ -61,6 +71,8 @@ export async function startProduction({ web1, web2 }: Machines, names: "long" | 
     nodes,
     releases,
     bridge,
+    startBridge,
+    cookie: COOKIE,
     yaml,
     record: (): Record<string, string>[] =>
       readFileSync(`${folder}/people.jsonl`, "utf8")
@@ -82,13 +94,11 @@ export async function startProduction({ web1, web2 }: Machines, names: "long" | 
         SHELL: "/bin/sh",
       });
       await prints(started, ")1> ");
-      return {
-        process: started,
-        async type(text, expected) {
-          appendFileSync(keyboard, `${text}\n`);
-          await prints(started, expected);
-        },
+      const press = async (keys: string, expected: string): Promise<void> => {
+        appendFileSync(keyboard, keys);
+        await prints(started, expected);
       };
+      return { process: started, press, type: (text, expected) => press(`${text}\n`, expected) };
     },
   };
 }

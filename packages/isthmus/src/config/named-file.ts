@@ -1,5 +1,5 @@
 // Reads configuration files, and the certificates and secrets that they name, within size limits.
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { decodeText, limitAdvice } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
@@ -29,6 +29,22 @@ export const readNamedFile: ReadNamedFile = (path, { checkPermissions }) => {
   // remove a byte order mark, which would keep OpenSSL from reading the file
   return bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? bytes.subarray(3) : bytes;
 };
+
+/**
+ * Reads a secret that a command was given. It may be a pipe, as in `<(pass show prod)`.
+ * @throws IsthmusError `CONFIG_UNREADABLE`
+ */
+export function readSecretFile(path: string): Buffer {
+  let isPipe = false;
+  try {
+    isPipe = statSync(path).isFIFO();
+  } catch {
+    // Reading the file fails too, with a better message.
+  }
+  return isPipe
+    ? read(path, `The file ${path}`, MAX_NAMED_MIB, 0).bytes
+    : readNamedFile(path, { checkPermissions: true });
+}
 
 /**
  * Reads the configuration file that a command was given. It may be a pipe.

@@ -31,7 +31,7 @@ export async function join(target: Target, onNotice: (text: string) => void): Pr
     for (let { value } = await messages.next(); value !== undefined; { value } = await messages.next()) {
       if ("session" in value) return { session: value.session, socket, messages };
       if ("failure" in value) throw isthmusError(value.failure.code, value.failure.message);
-      onNotice(value.notice);
+      if ("notice" in value) onNotice(value.notice);
     }
   }
   throw isthmusError(

@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import { isRemoteShell } from "../../src/cli/attach/remote-shell.ts";
+
+it.each([
+  [["iex", "--name", "me@127.0.0.1", "--remsh", "{node}"], true],
+  [["erl", "-remsh", "{node}"], true],
+  [["iex", "--erl", "-hidden -remsh {node}"], true],
+  [["bin/shop", "remote"], true],
+  [["env", "A=1", "bin/shop", "remote_console"], true],
+  [["bash", "-lc", "cd /app && bin/shop remote"], true],
+  [["bin/shop", "rpc", 'IO.puts("iex --remsh or bin/shop remote")'], false],
+  [["bin/shop", "rpc", "remote"], false],
+  [["grep", "remote"], false],
+  [[process.execPath, "remote"], false],
+  [["livebook", "server"], false],
+  [[], false],
+])("%j is a remote shell: %s", (command, expected) => {
+  expect(isRemoteShell(command)).toBe(expected);
+});
