@@ -1,0 +1,36 @@
+%% The application in the test's pods: a server in billing, and callers in shop that go through the pool.
+-module(pod_load).
+-export([serve/0, unserve/0, call/0, start_calls/0, stop_calls/0, bridges/0]).
+
+-define(NAME, 'Elixir.MyApp.Orders').
+
+serve() -> register(?NAME, spawn(fun answer/0)).
+
+unserve() -> exit(whereis(?NAME), kill).
+
+answer() ->
+    receive {'$gen_call', From, count} -> gen_server:reply(From, 42) end,
+    answer().
+
+call() -> catch gen_server:call(isthmus_pool:via_bridge(?NAME), count, 30000).
+
+bridges() -> length(isthmus_pool:bridges(?NAME)).
+
+start_calls() -> register(callers, spawn(fun() -> calls(0, []) end)).
+
+%% Returns the number of answered calls, and the reasons of those that failed.
+stop_calls() ->
+    callers ! {stop, self()},
+    receive {calls, Answered, Failed} -> {Answered, Failed} end.
+
+%% Each call comes from a new process, so that the calls spread over all bridges.
+calls(Answered, Failed) ->
+    receive
+        {stop, From} -> From ! {calls, Answered, Failed}
+    after 10 ->
+        {_, Monitor} = spawn_monitor(fun() -> exit(call()) end),
+        receive
+            {'DOWN', Monitor, _, _, 42} -> calls(Answered + 1, Failed);
+            {'DOWN', Monitor, _, _, Reason} -> calls(Answered, [Reason | Failed])
+        end
+    end.
