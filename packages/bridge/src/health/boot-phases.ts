@@ -30,10 +30,12 @@ interface Polled {
 /** Tracks which nodes of one cluster are starting or stopping. */
 export class BootPhases {
   readonly #clock: Clock;
+  readonly #onChange: () => void;
   readonly #polled = new Map<Atom, Polled>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onChange: () => void) {
     this.#clock = clock;
+    this.#onChange = onChange;
   }
 
   /** Nodes that are not polled, such as non-BEAM nodes and other bridges, count as started. */
@@ -50,12 +52,14 @@ export class BootPhases {
       watcher.every(POLL_MS * Math.ceil(this.#polled.size / NODES_AT_ONCE), poll);
       const answer = await watcher.ask("init", "get_status");
       hasPhases ||= answer.kind === "value";
+      const before = polled.phase;
       if (answer.kind === "value") polled.phase = phaseOf(answer.value, this.#clock.now() - connectedAt);
       else if (!hasPhases && (await watcher.runsOtp()) === false) {
         // A node that does not run OTP, such as one written in Node.js, has no boot phases.
         watcher.every(undefined, poll);
         polled.phase = "started";
       }
+      if (polled.phase !== before) this.#onChange();
     };
     const polled: Polled = { watcher, poll, phase: "starting" };
     this.#polled.set(peer, polled);

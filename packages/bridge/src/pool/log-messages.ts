@@ -22,8 +22,9 @@ export const POOL_LOG = {
   },
   "pool rollout held": {
     meaning:
-      "This new bridge stays unready because it serves less than another bridge of its pool, so a rolling upgrade does not go on.",
-    advice: "Correct the routes or clusters that `reason` names, or go back to the previous configuration.",
+      "This new bridge stays unready because it does less than a ready bridge of its pool, so a rolling upgrade does not go on.",
+    advice:
+      "Correct the routes, groups or clusters that `reason` names, or go back to the previous configuration.",
   },
   "pool relies on tick time": {
     meaning:

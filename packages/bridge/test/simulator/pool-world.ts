@@ -118,7 +118,8 @@ export class PoolWorld extends World {
     const isListed = (beam: Beam): boolean =>
       this.#bridgesFor(beam).length === this.topology.size &&
       (this.otp.get(beam).scopes.pg.members(GROUP).length > 0 || this.members().length === 0);
-    const end = now + 20_000;
+    // A bridge whose connections were cut several times stays off the list for up to 30 s.
+    const end = now + 50_000;
     while (!(this.#callers().every(isListed) && this.replicas.every(isReady))) {
       if (now > end) throw new Error("The pool did not become ready.");
       await runFor(25);

@@ -1,0 +1,87 @@
+// Decides whether a new bridge is held, which keeps it unready. A rollout that went on would replace the bridges that
+// still do what the new one cannot.
+//
+// A hold remembers what the other bridge did. While the server restarts, no bridge does better for a moment, but that
+// says nothing about the new bridge.
+
+import { advantage, COST, type OtherEntry, type OwnEntry } from "./compare.ts";
+
+/** A hold ends if the other bridge has not done better for this long, because the server may be gone for good. */
+const EXPIRY_MS = 10 * 60_000;
+/** A bridge has gone when no node has listed it for this long. It needs some time to find a node that has restarted. */
+const GONE_MS = 5000;
+const MAX_NAMED = 5;
+
+/** One thing that one other bridge has done better. */
+export interface Hold {
+  readonly key: string;
+  readonly duty: string;
+  readonly other: OtherEntry;
+  readonly reason: string;
+  /** When that bridge last did better, and when we last had no sign that it has gone. */
+  readonly betterAt: number;
+  readonly presentAt: number;
+}
+
+/** What a new bridge has observed in one cluster. */
+export interface Rollout {
+  readonly now: number;
+  /** Our entries that could be beaten, each with the entries of the other bridges on all nodes. */
+  readonly entries: readonly { readonly own: OwnEntry; readonly others: readonly OtherEntry[] }[];
+  /** The other bridges on the nodes that list us. Undefined if no node does, so that we cannot see them. */
+  readonly bridges: ReadonlyMap<string, { readonly isStopping: boolean }> | undefined;
+  /** Whether our own configuration or discovery names a node. */
+  dials(node: string): boolean;
+}
+
+export function nextHolds(before: readonly Hold[], { now, entries, bridges, dials }: Rollout): Hold[] {
+  const remembered = new Map<string, Hold[]>();
+  for (const hold of before) remembered.set(hold.key, [...(remembered.get(hold.key) ?? []), hold]);
+  return entries.flatMap(({ own, others }) => {
+    const { key, duty } = own;
+    if (duty === undefined) return [];
+    const holds = new Map<string, Hold>();
+    const add = (other: OtherEntry, betterAt: number, presentAt: number): void => {
+      const reason = reasonToHold(own, other, dials);
+      const hasGone = bridges?.get(other.bridge)?.isStopping === true || now - presentAt >= GONE_MS;
+      if (reason !== undefined && !hasGone && now - betterAt < EXPIRY_MS)
+        holds.set(other.bridge, { key, duty, other, reason, betterAt, presentAt });
+    };
+    for (const { other, betterAt, presentAt } of remembered.get(key) ?? [])
+      add(other, betterAt, bridges?.has(other.bridge) === false ? presentAt : now);
+    // Otherwise two new bridges could hold each other.
+    for (const other of others) if (other.isReady) add(other, now, now);
+    return [...holds.values()];
+  });
+}
+
+/** Explains the holds to an operator. @returns undefined if there are none */
+export function describeHolds(holds: readonly Hold[]): string | undefined {
+  const reasons = new Map<string, string>();
+  for (const { duty, reason } of holds) if (!reasons.has(duty)) reasons.set(duty, reason);
+  if (reasons.size === 0) return undefined;
+  const more = reasons.size > MAX_NAMED ? [`and ${reasons.size - MAX_NAMED} more`] : [];
+  const text = [...[...reasons.values()].slice(0, MAX_NAMED), ...more].join("; ");
+  return `${text}. If you intend this, set pool.rollout_check to false`;
+}
+
+function reasonToHold(own: OwnEntry, other: OtherEntry, dials: Rollout["dials"]): string | undefined {
+  const { duty, cost, isSilent, isSum, emptyPubSubs = [] } = own;
+  const { bridge } = other;
+  const better = advantage(other, own);
+  if (better === undefined || other.isInbound || (cost !== undefined && other.cost >= COST.SILENT))
+    return undefined;
+  if (cost === undefined || isSilent) return `cannot ${duty}, although ${bridge} can`;
+  // The functions of a module are compared one by one, because the other bridge may export different ones.
+  if (isSum) return undefined;
+  switch (better.kind) {
+    case "cost":
+      return `can ${duty} only at priority ${cost}, although ${bridge} can at priority ${other.cost}`;
+    case "choice":
+      return better.node !== undefined && dials(better.node)
+        ? `cannot ${duty} on ${better.node}, although ${bridge} can`
+        : undefined;
+    case "pubsub":
+      return `cannot ${duty}, because ${emptyPubSubs.join(" or ")} has no members there, while ${bridge} forwards ${better.pubSub}`;
+  }
+}
