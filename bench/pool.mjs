@@ -108,6 +108,19 @@ async function rollOutTypo(scene) {
   return `the rollout ended after ${replaced} of 3 bridges; ${result}`;
 }
 
+/** The first new bridge has a typo. The server is then away for two seconds, and the rollout goes on if it can. */
+async function restartWhileHeld(scene) {
+  const { bridges, billing, listed } = scene;
+  const [bridge] = bridges;
+  await bridge.program.end("SIGTERM");
+  bridge.launch((routes) => routes.map((route) => (route.name ? { ...route, nodes: ["biling*"] } : route)));
+  await until("the bridge is held", () => bridge.program.output.includes("pool rollout held"));
+  await billing.ask("exit(whereis(orders), kill), timer:sleep(2000), pool_load:serve()");
+  await listed(2);
+  await sleep(2000);
+  return (await bridge.isReady()) ? "the bridge became ready" : "the bridge stayed held";
+}
+
 /** Lets nothing pass between one bridge and one node for four seconds. */
 async function cutWire(node, bridge) {
   const at = Date.now();
@@ -116,7 +129,8 @@ async function cutWire(node, bridge) {
   return at;
 }
 
-async function losePrimary(scene) {
+/** One bridge loses the node that gets all calls. `spareOf` returns the node that it can use instead. */
+const losePrimary = (name, spareOf) => async (scene) => {
   let at;
   const { sent, failed } = await underLoad(
     scene,
@@ -124,10 +138,20 @@ async function losePrimary(scene) {
     100,
     async () => (at = await cutWire(scene.billing, 0)),
   );
-  const [served, lastAt] = JSON.parse(await scene.standby.ask("pool_load:served()"));
+  const [served, lastAt] = JSON.parse(await spareOf(scene).ask("pool_load:served()"));
   const late = served === 0 ? "" : `, the last one ${lastAt - at} ms after the cut`;
-  return `${served} of ${count(sent)} calls went to the standby${late}; ${failed} failed`;
-}
+  return `${served} of ${count(sent)} calls went to the ${name}${late}; ${failed} failed`;
+};
+
+/** One bridge's link to a node fails for 2 s, six times at intervals of 6 s. */
+const flap = (nodeOf) =>
+  calls(100, async (scene) => {
+    for (let i = 0; i < 6; i++) {
+      const { connections } = nodeOf(scene).wires[0];
+      for (const connection of connections) connection.until = performance.now() + 2000;
+      await sleep(6000);
+    }
+  });
 
 async function loseSubscriber(scene) {
   const { shop, billings } = scene;
@@ -269,7 +293,19 @@ const ROWS = {
   overload: ["one bridge is overloaded for 4 s", evictions(overload), { rttMs: undefined }],
   cut: ["the callers are cut off from all bridges for 3 s", evictions(cutOff)],
   typo: ["rollout of a file with a typo in `nodes`", rollOutTypo],
-  primary: ["one bridge loses the primary cluster, 100 calls a second", losePrimary, { hasStandby: true }],
+  held: ["the server restarts while such a rollout is held", restartWhileHeld],
+  primary: [
+    "one bridge loses the primary cluster, 100 calls a second",
+    losePrimary("standby", ({ standby }) => standby),
+    { hasStandby: true },
+  ],
+  "first-node": [
+    "one bridge loses the first of two nodes, 100 calls a second",
+    losePrimary("second node", ({ billings }) => billings[1]),
+    { servers: 2 },
+  ],
+  "flap-caller": ["one bridge's link to the callers fails for 2 s, six times", flap(({ shop }) => shop)],
+  "flap-server": ["one bridge's link to the server fails for 2 s, six times", flap(({ billing }) => billing)],
   subscriber: [
     "the broadcasting bridge loses one node, 100 broadcasts a second",
     loseSubscriber,

@@ -88,3 +88,18 @@ export async function undisturbed(
     SOON,
   );
 }
+
+export const listed = (group: string) =>
+  `lists:usort([node(Pid) || Pid <- pg:get_members(isthmus, ${group})])`;
+export const names = (...bridges: string[]) => `[${bridges.map((name) => `'${name}@127.0.0.1'`).join(",")}]`;
+export const unready = (bridge: Bridge) =>
+  bridge
+    .status()
+    .pool!.clusters.flatMap((one) => one.unready ?? [])
+    .join();
+
+/** Makes a node refuse a bridge. */
+export const cut = (node: Beam, name: string) =>
+  node.eval(`erlang:set_cookie('${name}@127.0.0.1', changed), erlang:disconnect_node('${name}@127.0.0.1')`);
+export const heal = (node: Beam, name: string) =>
+  node.eval(`erlang:set_cookie('${name}@127.0.0.1', erlang:get_cookie())`);
