@@ -18,7 +18,8 @@ export interface SubscriptionLimits {
   /** Aborting this signal ends the subscription. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How many unread events are buffered. If more events arrive, your `for await` loop throws `EVENTS_LOST`.
+   * How many unread events are buffered. If more events arrive, your `for await` loop throws `EVENTS_LOST`. With a
+   * relay, they are dropped instead, and `onGap` is called in their place.
    * @default 10000
    */
   readonly maxWaiting?: number | undefined;
@@ -43,6 +44,11 @@ export interface Gap {
 /** Receives the events, gaps and errors of one subscription. */
 export interface EventSink {
   event(event: unknown): void;
+  /**
+   * Like `event`, but a full buffer does not end the subscription. Events are dropped until the buffer has been read.
+   * @returns false for the first event that is dropped. The caller must then report a gap.
+   */
+  offer(event: unknown): boolean;
   gap(gap: Gap): void;
   /** Ends the iteration with an error. */
   fail(error: Error): void;
@@ -66,6 +72,8 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   #events: unknown[] = [];
   /** How many events were dropped because the buffer had reached `maxWaiting`. */
   #lost = 0;
+  /** Whether events are being dropped until the reader reaches the gap at the end of the buffer. */
+  #isSkipping = false;
   #closed = false;
   #error: Error | undefined;
   readonly #onGap: (gap: Gap) => unknown;
@@ -88,7 +96,8 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     this.#onGap = onGap;
     this.#source = start({
       event: (event) => this.#put(event),
-      gap: (gap) => this.#put(new GapMarker(gap)),
+      offer: (event) => this.#offer(event),
+      gap: (gap) => this.#putGap(gap),
       fail: (error) => {
         this.#error = error;
         this.close();
@@ -150,9 +159,11 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
       }
       const event = this.#events.shift();
       if (!(event instanceof GapMarker)) return event;
+      const endsSkipping = this.#isSkipping && this.#events.length === 0;
+      if (endsSkipping) this.#isSkipping = false;
       this.#isHandling = true;
       try {
-        await this.#onGap(event.gap);
+        await this.#onGap(endsSkipping ? { ...event.gap, to: new Date() } : event.gap);
       } catch (error) {
         await this.return();
         throw error;
@@ -188,6 +199,20 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   #put(event: unknown): void {
     if (this.#lost > 0 || this.#events.length >= this.#maxWaiting) this.#lost++;
     else this.#events.push(event);
+    this.#wake();
+  }
+
+  #offer(event: unknown): boolean {
+    if (this.#isSkipping) return true;
+    this.#isSkipping = this.#events.length >= this.#maxWaiting;
+    if (!this.#isSkipping) this.#put(event);
+    return !this.#isSkipping;
+  }
+
+  /** A gap always has room. If the buffer is full and ends with a gap already, that one covers both. */
+  #putGap(gap: Gap): void {
+    const isCovered = this.#events.length >= this.#maxWaiting && this.#events.at(-1) instanceof GapMarker;
+    if (this.#lost === 0 && !isCovered) this.#events.push(new GapMarker(gap));
     this.#wake();
   }
 

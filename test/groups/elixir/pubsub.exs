@@ -19,6 +19,8 @@ defmodule Phoenix.PubSub do
 
   def subscribe(name, topic), do: {:ok, _} = Registry.register(name, topic, nil)
 
+  def unsubscribe(name, topic), do: Registry.unregister(name, topic)
+
   def broadcast(name, topic, message), do: broadcast_from(name, :none, topic, message)
 
   def broadcast_from(name, from, topic, message) do
