@@ -59,7 +59,8 @@ defmodule Bench do
 
   def main(command) do
     Code.ensure_loaded?(:json) || raise "This benchmark needs Erlang/OTP 27 or newer."
-    {:ok, _} = Supervisor.start_link([Isthmus.Worker], strategy: :one_for_one)
+    pool = {Isthmus.Worker, name: Pooled, command: ["taskset", "-c", "1" | command] ++ ["pool"]}
+    {:ok, _} = Supervisor.start_link([Isthmus.Worker, pool], strategy: :one_for_one)
     {:ok, _} = GenServer.start_link(JsonPort, command, name: JsonPort)
     open(command, "worker")
     http = String.to_integer(elem(open(command, "http"), 1))
@@ -74,6 +75,7 @@ defmodule Bench do
     end
   end
 
+  defp caller("pool", _), do: fn -> Isthmus.Worker.call(Pooled, {:render, "Cart", @props}) end
   defp caller("worker", _), do: fn -> Isthmus.Worker.call(Renderer, {:render, "Cart", @props}) end
   defp caller("port", _), do: fn -> JsonPort.call(:serial, "Cart", @props) end
   defp caller("pipelined", _), do: fn -> JsonPort.call(:pipelined, "Cart", @props) end

@@ -25,6 +25,7 @@ const allPeers = {
     "zsh",
     "fish",
     "openssl",
+    "procps",
     "iproute2",
     "iputils-ping",
     "nftables",

@@ -62,13 +62,11 @@ export async function buildRelease(folder: string): Promise<void> {
     join(folder, "mix.exs"),
     `defmodule Shop.MixProject do
       use Mix.Project
-      def project, do: [app: :shop, version: "1.0.0", releases: [shop: [include_erts: false]]]
+      def project, do: [app: :shop, version: "1.0.0", deps: [{:isthmus_beam, path: "${join(root, "beam")}"}], releases: [shop: [include_erts: false]]]
       def application, do: [mod: {Shop, []}, extra_applications: [:logger]]
     end`,
   );
   write(join(folder, "lib/shop.ex"), APPLICATION);
-  write(join(folder, "lib/await_bridge.ex"), fromManual("docs/production.md", "# lib/shop/await_bridge.ex"));
-  cpSync(join(root, "deploy/elixir/isthmus.ex"), join(folder, "lib/isthmus.ex"));
   // stands in for the standalone binary
   write(
     join(folder, "rel/overlays/bin/isthmus"),

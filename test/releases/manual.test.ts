@@ -109,7 +109,7 @@ describeNetwork("the manual, with real releases", () => {
       const calls = `fn -> for _ <- Stream.interval(50), do: spawn(fn -> try do ${CALL} catch _, _ -> nil end end) end`;
       const first = `fn -> IO.puts("connected after the wait: #{:to_billing@web1 in Node.list(:hidden)}") end`;
       const task = (id: string, fun: string) => `Supervisor.child_spec({Task, ${fun}}, id: :${id})`;
-      const children = `IO.puts("waiting"); [${task("calls", calls)}, {Shop.AwaitBridge, :to_billing@web1}, ${task("first", first)}]`;
+      const children = `IO.puts("waiting"); [${task("calls", calls)}, {Isthmus.AwaitBridge, :to_billing@web1}, ${task("first", first)}]`;
       await pay1.install(BILLING).start();
       const shop = await web2.install({ ...SHOP, TEST_CHILDREN: children }).launch();
       await prints(shop.process, "waiting");

@@ -1,5 +1,5 @@
 import { expectTypeOf, it } from "vitest";
-import { type AtomOf, atom, type Client, ok, type TupleOf } from "../src/index.ts";
+import { type AtomOf, atom, type Client, ok, serve, type TupleOf, type WorkerRequest } from "../src/index.ts";
 
 interface Shop {
   "MyApp.Catalog": {
@@ -45,4 +45,18 @@ export async function untyped(shop: Client): Promise<void> {
 
 it("functions and messages have the types of their interfaces", () => {
   expectTypeOf(typed).returns.toEqualTypeOf<Promise<void>>();
+});
+
+it("a worker's handlers can be typed with an interface", () => {
+  interface Renderer {
+    render(request: WorkerRequest<[page: string]>): string;
+  }
+  void ((client: Client, handlers: Renderer) => {
+    void client.serve("Renderer", handlers);
+    serve(handlers);
+    serve<Renderer>({ render: ({ args: [page] }) => expectTypeOf(page).toEqualTypeOf<string>() && page });
+    serve({ render: ({ signal }) => expectTypeOf(signal).toEqualTypeOf<AbortSignal>() });
+    // @ts-expect-error: a handler is a function
+    serve({ render: "page" });
+  });
 });

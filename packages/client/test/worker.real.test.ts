@@ -1,11 +1,13 @@
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { silentLogger } from "@isthmus/wire";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { OwnedProcess } from "../../../test/support/owned-process.ts";
+import { requireOtp } from "../../../test/support/peers.ts";
 import { startBridge } from "../../bridge/src/index.ts";
 import { atom, type Client, tuple } from "../src/index.ts";
 import { ElixirNodes } from "./elixir-node.ts";
@@ -128,7 +130,7 @@ describe("calls", () => {
     const queued = elixir("Process.register(self(), :queued); Worker.call(Busy, {:job, 3}, :infinity)");
     const isWaiting =
       "with pid when is_pid(pid) <- Process.whereis(:queued), do: Process.info(pid, :current_function)";
-    await expect.poll(() => elixir(isWaiting)).toContain(":do_call");
+    await expect.poll(() => elixir(isWaiting)).toContain("Attempt, :await");
     expect(await elixir("Worker.call(Busy, {:job, 4})")).toBe("exit {:not_started, :overloaded}");
     await serve("Busy", { job: ({ args: [id] }) => id });
     expect(await elixir("for id <- 5..14, do: Worker.call(Busy, {:job, id})")).toBe(
@@ -259,6 +261,7 @@ describe("three replicas at 200 calls a second", () => {
     const environment = { ISTHMUS_COOKIE: "other", ERL_EPMD_PORT: String(far.epmd.port) };
     const start = () => replica("Far", "to_shop@127.0.0.1", environment);
     await rollingRestart("Far", start);
+    expect(await elixir("elem(Worker.try_call(Far, :fail), 1).name")).toBe('"RangeError"');
     expect(await elixir("Enum.count(Worker.stream(Far, {:rows, 100, 10}))")).toBe("100");
     const stopped =
       "Enum.count(Worker.members(Far), &(GenServer.call(&1, :seen).rows in 1..17 and GenServer.call(&1, :seen).stoppedAt != nil))";
@@ -297,14 +300,13 @@ it("the README's worker answers the README's call", async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(`${folder}renderer.mjs`, block("js"));
   writeFileSync(`${folder}render.exs`, block("elixir"));
-  writeFileSync(`${folder}isthmus_worker.ex`, readFileSync(file("../../../deploy/elixir/isthmus_worker.ex")));
+  symlinkSync(file("../../.."), `${folder}isthmus`);
   const command = /^elixir .*render.exs$/m.exec(section)[0];
   const run = await OwnedProcess.start("readme", "sh", ["-c", `cd ${folder} && exec ${command}`], {
     HOME: folder,
     LC_ALL: "C.UTF-8",
-    ERL_EPMD_PORT: String(nodes.epmd.port),
-    ERL_FLAGS: "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+    PATH: `${dirname(requireOtp(27).erl)}:${process.env.PATH}`,
   });
   expect(await run.exited).toMatchObject({ code: 0 });
-  expect(run.output).toBe(block("text"));
+  expect(run.output.split("Generated isthmus_beam app\n")[1]).toBe(block("text"));
 });

@@ -25,6 +25,7 @@ await shop.serve(GROUP, {
       seen.stoppedAt = Date.now();
     }
   },
+  fail: () => Promise.reject(new RangeError("too far")),
   seen: () => seen,
   pid: () => process.pid,
 });

@@ -1,4 +1,4 @@
-import { atom, tuple } from "@isthmus/etf";
+import { atom, type Pid, tuple } from "@isthmus/etf";
 import { coreError } from "../errors.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
 import { ExitReason } from "../process/exit-reason.ts";
@@ -22,31 +22,28 @@ export interface CallContext {
   readonly signal: AbortSignal;
 }
 
-/** A call or a cast that a server has received and not finished. */
-export class ServerRequest implements CallContext, WatchedCall {
-  readonly process: Process;
-  /** Removes the request from its server's queue. It is set only while the request waits there. */
+/** A call or a cast that has been received and not finished. */
+export class OpenRequest {
+  /** The process that waits for the reply. It is undefined for a cast. */
+  waiter: Pid | undefined;
+  /** Removes the request from its queue. It is set only while the request waits there. */
   dequeue: (() => void) | undefined;
-  #isAbandoned = false;
+  /** When the caller stopped waiting, by `performance.now()`. */
+  abandonedAt: number | undefined;
+  /** A caller removes its monitor after the reply, which must not abort the signal. */
+  isFinished = false;
   /** Created on first use, because it costs about as much as the rest of a call. */
   #controller: AbortController | undefined;
 
-  constructor(process: Process) {
-    this.process = process;
-  }
-
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
-    if (this.#isAbandoned) this.#abort();
+    if (this.abandonedAt !== undefined) this.#abort();
     return this.#controller.signal;
   }
 
-  get exitReason(): ExitReason | undefined {
-    return this.dequeue === undefined ? undefined : STOPPED;
-  }
-
   abandon(): void {
-    this.#isAbandoned = true;
+    if (this.isFinished) return;
+    this.abandonedAt ??= performance.now();
     this.dequeue?.();
     this.#abort();
   }
@@ -63,5 +60,19 @@ export class ServerRequest implements CallContext, WatchedCall {
     this.#controller.abort(
       coreError("CALL_ABANDONED", "Nobody is waiting for this call's result any more. Stop working on it."),
     );
+  }
+}
+
+/** A request to a server's process. */
+export class ServerRequest extends OpenRequest implements CallContext, WatchedCall {
+  readonly process: Process;
+
+  constructor(process: Process) {
+    super();
+    this.process = process;
+  }
+
+  get exitReason(): ExitReason | undefined {
+    return this.dequeue === undefined ? undefined : STOPPED;
   }
 }

@@ -1,0 +1,37 @@
+defmodule Isthmus.Worker.Error do
+  @moduledoc """
+  Says why a request to a worker has failed.
+
+  `:reason` is the reason with which `Isthmus.Worker.call/3` exits. If the handler threw an error, `:message`, `:name`,
+  `:code` and `:stack` are those of the JavaScript error. Otherwise the last three are `nil`.
+  """
+  require Logger
+
+  defexception [:reason, :message, :name, :code, :stack]
+
+  @type t :: %__MODULE__{
+          reason: term,
+          message: String.t(),
+          name: String.t() | nil,
+          code: String.t() | integer | nil,
+          stack: String.t() | nil
+        }
+
+  @doc false
+  @spec new(term) :: t
+  def new({:"$error", reason, name, code, stack, logged?}) do
+    # A worker that runs elsewhere has no supervisor to log its errors.
+    unless logged?, do: Logger.error("A worker's handler failed: #{stack}")
+    %{new(reason) | name: name, code: code, stack: if(match?({:js_error, _}, reason), do: stack)}
+  end
+
+  def new(reason), do: %__MODULE__{reason: reason, message: describe(reason)}
+
+  defp describe({:js_error, message}) when is_binary(message), do: message
+  defp describe({:unknown_request, name}), do: "the worker has no handler named #{inspect(name)}"
+  defp describe({:not_started, :overloaded}), do: "the request was refused, because all workers are overloaded"
+  defp describe({:not_started, :no_workers}), do: "no worker became available within the timeout"
+  defp describe(:timeout), do: "the worker did not answer within the timeout"
+  defp describe(:noconnection), do: "the worker stopped or disconnected before it answered"
+  defp describe(reason), do: "the request failed with #{inspect(reason)}"
+end

@@ -1,0 +1,29 @@
+defmodule Isthmus.ChildrenTest do
+  use ExUnit.Case
+  import ExUnit.CaptureLog
+
+  test "Drain keeps earlier children running while the supervisor stops" do
+    children = [{Agent, fn -> :answers end}, {Isthmus.Drain, :infinity}]
+    {:ok, supervisor} = Supervisor.start_link(children, strategy: :one_for_one)
+    Process.unlink(supervisor)
+    [{_, drain, _, _}, {_, server, _, _}] = Supervisor.which_children(supervisor)
+    spawn(fn -> Supervisor.stop(supervisor) end)
+    Programs.until(fn -> Process.info(drain, :current_function) == {:current_function, {Process, :sleep, 1}} end)
+    assert Agent.get(server, & &1) == :answers
+    Process.exit(drain, :kill)
+  end
+
+  test "AwaitBridge and Pool let the application start after their timeout" do
+    children = [{Isthmus.AwaitBridge, node: :bridge@nowhere, timeout: 60}, {Isthmus.Pool, await: [Orders], timeout: 60}]
+    log = capture_log(fn -> assert {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end)
+    assert log =~ "bridge@nowhere has not connected" and log =~ "serves [Orders]"
+  end
+
+  test "both helpers for pools of bridges find a listed bridge" do
+    assert catch_exit(Isthmus.Pool.via_bridge(Orders)) == {:noproc, Orders}
+    start_supervised!(%{id: :pg, start: {:pg, :start_link, [:isthmus]}})
+    :pg.join(:isthmus, Orders, self())
+    assert Isthmus.Pool.via_bridge(Orders) == {Orders, node()}
+    assert :isthmus_pool.via_bridge(Orders) == {Orders, node()}
+  end
+end

@@ -1,0 +1,60 @@
+// The program behind the ExUnit tests in beam/test. It serves a pool, or joins the cluster if GROUP is set.
+import { spawn } from "node:child_process";
+import { appendFileSync, existsSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import { connect, serve } from "@isthmus/client";
+
+const { GROUP, ISTHMUS_NODE, ISTHMUS_COOKIE, JOURNAL, OPTIONS = "{}" } = process.env;
+const note = (line) => appendFileSync(JOURNAL, `${line}\n`);
+const block = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+const isReleased = () => existsSync(`${JOURNAL}.release`);
+
+const handlers = {
+  pid: () => process.pid,
+  from: ({ from }) => from,
+  env: ({ args: [name] }) => process.env[name] ?? null,
+  echo: ({ args: [value] }) => value,
+  json: ({ args: [text] }) => JSON.parse(text),
+  print: ({ args: [text] }) => void process.stdout.write(`${text}\n`),
+  once({ args: [id] }) {
+    note(`ran ${id}`);
+    return process.pid;
+  },
+  block({ args: [then] }) {
+    note(`blocked ${process.pid}`);
+    while (!isReleased()) block(10);
+    if (then === "crash") process.kill(process.pid, "SIGKILL");
+    return process.pid;
+  },
+  async wait() {
+    note("waiting");
+    while (!isReleased()) await setTimeout(10);
+    return process.pid;
+  },
+  obey({ signal }) {
+    note("obeying");
+    return setTimeout(600_000, 0, { signal }).finally(() => note("aborted"));
+  },
+  hang: () => new Promise(() => note("hanging")),
+  helper: () => spawn("sleep", ["600"], { stdio: "inherit" }).pid,
+  reject: () => void Promise.reject(new Error("left behind")),
+  fail() {
+    throw Object.assign(new TypeError("no such page", { cause: new Error("root") }), { code: "E_PAGE" });
+  },
+  failPlain: () => Promise.reject({ status: 404 }),
+  async *count() {
+    try {
+      for (let n = 1; ; n++) yield { n };
+    } finally {
+      note("closed");
+    }
+  },
+  web: () => new ReadableStream({ start: (to) => to.enqueue("first"), cancel: () => note("cancelled") }),
+};
+
+if (GROUP === undefined) serve(handlers, JSON.parse(OPTIONS));
+else {
+  const app = await connect(ISTHMUS_NODE, { cookie: ISTHMUS_COOKIE });
+  await app.serve(GROUP, handlers, JSON.parse(OPTIONS));
+  process.once("SIGTERM", () => app.drain({ timeoutMs: 60_000 }));
+}

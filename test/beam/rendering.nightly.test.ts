@@ -1,0 +1,33 @@
+// Follows docs/rendering.md as a new user would. It installs React from npm, which is why it runs only at night.
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { fromManual, write } from "../releases/machines.ts";
+import { requireOtp } from "../support/peers.ts";
+import { REPOSITORY, root, scratch, shell } from "./tools.ts";
+
+const block = (start) => fromManual("docs/rendering.md", start);
+
+it("the rendering guide leads from mix new to a passing test and a release", {
+  timeout: 600_000,
+}, async () => {
+  const home = scratch();
+  const npm = { npm_config_userconfig: join(homedir(), ".npmrc") };
+  const run = (script) => shell(requireOtp(27), home, script, npm);
+  write(join(home, "dependency"), block("# mix.exs"));
+  write(join(home, "child"), block("# lib/shop/application.ex"));
+  await run(`${REPOSITORY}
+    mix new shop --sup && cd shop
+    sed -i '/dep_from_git/r ../dependency' mix.exs
+    sed -i '/children = \\[/r ../child' lib/shop/application.ex
+    ${block("mix deps.get").replace(/~\S*\.tgz/, `${root}packages/client`)}`);
+  write(join(home, "shop/assets/js/ssr.jsx"), block("// assets/js/ssr.jsx\n"));
+  write(join(home, "shop/test/render_test.exs"), block("# test/render_test.exs"));
+  expect(await run(`cd shop\n${block("assets/node_modules/.bin/esbuild")}mix test`)).toContain(
+    "2 tests, 0 failures",
+  );
+  const render = `Application.ensure_all_started(:shop)
+    IO.puts(Isthmus.Worker.call(Shop.Renderer, {:render, "Cart", %{items: []}}, json: true, timeout: 60_000))`;
+  const release = `cd shop && MIX_ENV=prod mix release && rm -r assets && _build/prod/rel/shop/bin/shop eval '${render}'`;
+  expect(await run(release)).toContain("<ul></ul>");
+});
