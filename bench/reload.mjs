@@ -26,7 +26,7 @@ function write(file, name, count, version) {
     route("bench"),
     ...times((tenant) => route(`${tenant}.Orders`)),
     "policy:",
-    ...times((tenant) => `  - { action: deny, names: ${tenant}.Orders, operations: cast }`),
+    ...times((tenant) => `  - { action: allow, from: a, to: b, names: ${tenant}.Orders, max_bytes: 1000 }`),
   ];
   writeFileSync(file, lines.join("\n"), { mode: 0o600 });
 }
@@ -67,9 +67,11 @@ async function row(count) {
     });
   const [rounds] = await turns([bridge], async () => {
     write(file, name, count, ++version);
-    const check = await timed(() =>
-      promisify(execFile)(process.execPath, [COMMAND, "check", "--strict", file], { maxBuffer: Infinity }),
-    );
+    const check = await timed(async () => {
+      const command = [COMMAND, "check", file];
+      const { stdout } = await promisify(execFile)(process.execPath, command, { maxBuffer: Infinity });
+      if (/^ +\S+: (routes|policy)\[/m.test(stdout)) throw new Error("The routes or rules have warnings.");
+    });
     let reload;
     let longest = 0;
     process.kill(bridge.pid, "SIGHUP");
