@@ -22,13 +22,19 @@ const SCENARIOS = {
   // The answer is dropped at a mirror whose connection still belongs to the node's earlier run.
   "mirrors: server's node restarts unnoticed by mirrors; server calls": "server's call ends: noconnection",
   // The process starts on the restarted node, so its signals cannot be kept in order with those of the old mirror.
-  "sites, mirrors: caller spawns, waits at billing; server's node restarts":
-    "caller's spawn ends: noconnection; caller gets a message",
+  "mirrors: server sends, waits; server's node restarts; caller spawns":
+    "caller's spawn ends: noconnection; caller gets a message; caller gets a message",
   // The other site's bridge must not be left with a monitor of `rex`.
   "sites: caller calls rex, waits at shop; caller's node disconnects": "caller's call ends: noconnection",
   // The monitor has taken the bridge's own node, and the answer arrives at the mirror.
   "caller calls, request waits; mirrors start; oldest goes on, answer is refused":
     "caller's call ends: system_limit",
+  // A monitor from before the mirror started must still report what the mirror's connection loses.
+  "caller monitors name; mirrors start; caller casts; mirror's connection is cut; caller casts":
+    "server gets a message; caller's monitor ends: noconnection",
+  // The answer would go to a mirror that the server's node cannot reach.
+  "caller calls, request waits; mirrors start; mirror cannot connect; oldest goes on":
+    "caller's call ends: noconnection",
 };
 
 it("the written scenarios keep the guarantees", async () => {
