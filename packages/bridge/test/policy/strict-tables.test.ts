@@ -1,0 +1,356 @@
+// The strict boundary's decisions, each next to the nearest input that must be decided differently.
+import {
+  atom,
+  ExportFun,
+  equals,
+  NativeRecord,
+  Port,
+  type Term,
+  TermMap,
+  TermWriter,
+  tuple,
+} from "@isthmus/etf";
+import { describe, expect, it } from "vitest";
+import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
+import { modulePatterns } from "../../src/plan/grants.ts";
+import { compileFilters } from "../../src/plan/pub-subs.ts";
+import { bitsOf } from "../../src/plan/rule.ts";
+import { TAG } from "../../src/policy/canonical-term.ts";
+import { OPERATION } from "../../src/policy/operation.ts";
+import { judgeStrictly, MAX_STRICT_DEPTH, MAX_STRICT_TERMS, readForm } from "../../src/policy/strict.ts";
+import { ALIAS, PID, REF, written } from "./written-terms.ts";
+
+const { CALL, CAST, EXIT, INFO, IO, REPLY, SPAWN, SYSTEM } = OPERATION;
+const exportOf = (module: string, name: string) => new ExportFun(atom(module), atom(name), 1);
+const TERMS: Record<string, Term> = {
+  ecto: exportOf("Elixir.Ecto.Type", "empty_trimmed_string?"),
+  ecto_other: exportOf("Elixir.Ecto.Type", "cast"),
+  not_ecto: exportOf("os", "empty_trimmed_string?"),
+  port: new Port(atom("a1@h"), 1n, 5),
+  record: new NativeRecord(atom("shapes"), atom("point"), [atom("x")], [1], { exported: true }),
+};
+const struct = (name: string, fields = "") => `#{'__struct__' => 'Elixir.${name}'${fields && `, ${fields}`}}`;
+
+const grant = (operations: string[], { structs = [], ...more } = {}) => ({
+  id: "entry",
+  isRule: false,
+  funs: false,
+  operations: bitsOf(operations),
+  structs: modulePatterns(structs),
+  ...more,
+});
+const nested = (depth: number, wrap: (inner: Term) => Term): Term =>
+  depth === 0 ? 1 : wrap(nested(depth - 1, wrap));
+const CASTS = grant(["cast"]);
+
+/** Judges a message. With `operation`, it is the arguments of a function call or an exit reason, and has no form unless one is given. */
+function judge(text: string, grants: object[], signal: object = {}, terms = TERMS) {
+  const body = written(text, terms);
+  return judgeStrictly({
+    operation: undefined,
+    form: "operation" in signal ? undefined : readForm(body, false),
+    body,
+    hasFuns: /export|lambda|ecto/.test(text),
+    grants: () => grants,
+    pubSub: undefined,
+    isSenders: ({ node }) => node === PID.node,
+    takeAnswer: () => false,
+    isStreaming: () => false,
+    ...signal,
+  });
+}
+
+describe("the form of a message", () => {
+  const PLAIN = { operation: INFO };
+  const UNRECOGNIZED = { operation: SPAWN };
+  const request = (operation: number, tag: object = { ref: REF }, stream?: Term) => ({
+    operation,
+    request: { caller: PID, tag, stream },
+  });
+  const TAGS = [
+    ["ref", { ref: REF }],
+    ["{ref, 'n@h'}", { ref: REF }],
+    ["[alias|ref]", { ref: REF, alias: REF }],
+    ["[[alias|alias_ref]|ref]", { ref: REF, alias: ALIAS }],
+  ] as const;
+  const NOT_TAGS = "a|pid|{ref}|{ref, 1}|{pid, a}|{ref, a, b}|[alias]|[alias, ref]|[[alias], ref]"
+    .split("|")
+    .concat(
+      "[other|ref] [alias|pid] [alias|a] [alias,a|ref] [[other|ref]|ref] [[alias|ref]|a] [[alias|a]|ref]".split(
+        " ",
+      ),
+    );
+
+  it.each(TAGS)("has the tag %s in a call and in its answer", (text, tag) => {
+    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`), false)).toEqual(request(CALL, tag));
+    expect(readForm(written(`{${text}, a}`), false)).toEqual({ ...PLAIN, answer: tag });
+    const stream = `{'$gen_call', {pid, ${text}}, {'$stream', alias_ref, 1, a}}`;
+    expect(readForm(written(stream), false)).toEqual(request(CALL, tag, ALIAS));
+  });
+
+  it.each(NOT_TAGS)("has no tag %s", (text) => {
+    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`), false)).toEqual(UNRECOGNIZED);
+    expect(readForm(written(`{${text}, a}`), false)).toEqual(PLAIN);
+  });
+
+  it.each<[string, object]>([
+    ...["a", "ref", "[ref, a]", "{}", "{a, b}", "{a, from, b}", "{ref}", "{ref, a, b}", "{1, from, a}"].map(
+      (text) => [text, PLAIN],
+    ),
+    ["{system, from, a}", request(SYSTEM)],
+    ["{system, a, b}", UNRECOGNIZED],
+    ["{system, from}", PLAIN],
+    ...["{ref, ref}", "{a, ref}", "{pid, ref, a}", "pid"].map((from) => [
+      `{'$gen_call', ${from}, a}`,
+      UNRECOGNIZED,
+    ]),
+    ["{'$gen_call', from, a, b}", UNRECOGNIZED],
+    ["{'$gen_call', from, {'$stream', pid, 1, a}}", UNRECOGNIZED],
+    ["{'$gen_call', from, {'$stream', alias_ref, 1}}", request(CALL)],
+    ["{'$gen_call', from, {other, alias_ref, 1, a}}", request(CALL)],
+    ["{'$gen_cast', a}", { operation: CAST }],
+    ["{'$gen_cast', a, b}", UNRECOGNIZED],
+    ["{'$gen_event', a}", UNRECOGNIZED],
+    ["{'EXIT', pid, a}", { operation: EXIT }],
+    ["{'DOWN', ref, process, pid, a}", { operation: EXIT }],
+    ...["{'EXIT', pid}", "{'DOWN', pid, a}", "{a, ref, process, pid, a}"].map((text) => [text, PLAIN]),
+    ["{forward_to_local, a, b, c}", { ...PLAIN, isBroadcast: true }],
+    ["{forward_to_local, a, b}", PLAIN],
+    ["{rex, a}", { ...PLAIN, answer: "rex" }],
+    ["{rex, a, b}", PLAIN],
+    ["{io_request, pid, ref, a}", request(IO)],
+    ["{io_request, pid, a, b}", { operation: IO, request: { caller: PID } }],
+    ["{io_request, rex, ref, a}", UNRECOGNIZED],
+    ["{io_request, ref, ref, a}", UNRECOGNIZED],
+    ...["{io_request, pid, ref}", "{a, pid, ref, b}"].map((text) => [text, PLAIN]),
+    ["{io_reply, ref, a}", { ...PLAIN, answer: { ref: REF } }],
+    ...[
+      "{io_reply, pid, a}",
+      "{io_reply, ref}",
+      "{a, ref, 1}",
+      "{'$more', ref, a}",
+      "{'$more', ref, 1, 2}",
+    ].map((text) => [text, PLAIN]),
+    ...["1", "1000"].map((count) => [`{'$more', ref, ${count}}`, { ...PLAIN, more: REF }]),
+    ["{pid, from, a}", request(INFO)],
+    ...["{pid, a, b}", "{pid, from}", "{pid, from, a, b}"].map((text) => [text, PLAIN]),
+  ])("%s", (text, form) => {
+    expect(readForm(written(text), false)).toEqual(form);
+  });
+
+  it("is a request without a tag only for rex", () => {
+    expect(readForm(written("{pid, a}"), true)).toEqual({ ...PLAIN, request: { caller: PID } });
+    expect(readForm(written("{pid, a, b}"), true)).toEqual(PLAIN);
+  });
+});
+
+describe("a request", () => {
+  it("needs a grant for its operation", () => {
+    expect(judge("{'$gen_cast', a}", [grant(["call"]), CASTS])).toBeUndefined();
+    expect(judge("a", [CASTS, grant(["reply"])])).toEqual({ what: "operation", operation: INFO });
+    expect(judge("a", [])).toEqual({ what: "operation", operation: INFO });
+    const link = { operation: OPERATION.LINK, body: undefined };
+    expect(judge("a", [grant(["link"])], link)).toBeUndefined();
+    expect(judge("a", [CASTS], link)).toEqual({ what: "operation", operation: OPERATION.LINK });
+  });
+
+  it.each([
+    "{foreign_pid, ref}, a",
+    "{pid, foreign_ref}, a",
+    "{pid, [[alias|foreign_ref]|ref]}, a",
+    "from, {'$stream', foreign_ref, 1, a}",
+  ])("is denied if an answer would go to another cluster: %s", (rest) => {
+    expect(judge(`{'$gen_call', ${rest}}`, [grant(["call"])])).toEqual({ what: "address" });
+    expect(judge(`{'$gen_call', ${rest.replace("foreign_", "")}}`, [grant(["call"])])).toBeUndefined();
+  });
+
+  it("whose reply address cannot be read needs spawn, and never runs a function", () => {
+    const text = "{'$gen_call', a, b}";
+    expect(judge(text, [grant(["spawn"])])).toBeUndefined();
+    expect(judge(text, [grant(["call"])], { operation: CALL, form: readForm(written(text), true) })).toEqual({
+      what: "address",
+    });
+    expect(
+      judge("{pid, a}", [grant(["call"])], { operation: CALL, form: readForm(written("{pid, a}"), true) }),
+    ).toBeUndefined();
+  });
+
+  const inCast = (text: string, grants: object[] = [CASTS]) => judge(`{'$gen_cast', ${text}}`, grants);
+  const denied = (what: string, name?: string) => ({ what, name, operation: CAST, entry: "entry" });
+
+  it.each([
+    `[1, 1000, 1.5, 100000000000000000000, a, <<"b">>, <<1:3>>, "text", [a|b], pid, ref, port, #{a => {b}}]`,
+    ..."Decimal MapSet Ecto.Schema.Metadata Ecto.Association.NotLoaded Phoenix.Socket.Broadcast"
+      .split(" ")
+      .map((name) => struct(name)),
+    ..."Date Time NaiveDateTime DateTime"
+      .split(" ")
+      .map((name) => struct(name, "calendar => 'Elixir.Calendar.ISO', day => 1")),
+  ])("may contain %s", (text) => {
+    expect(inCast(text)).toBeUndefined();
+  });
+
+  it.each([
+    [struct("User", "name => a"), "Elixir.User"],
+    [struct("User", "calendar => 'Elixir.Calendar.ISO'"), "Elixir.User"],
+    [struct("Date"), "Elixir.Date"],
+    [struct("Date", "calendar => os, other => 'Elixir.Calendar.ISO'"), "Elixir.Date"],
+    [`[1, #{${struct("User")} => 1}]`, "Elixir.User"],
+    [struct("MapSet", `map => [a|${struct("User")}]`), "Elixir.User"],
+    ["#{'__struct__' => 1}", undefined],
+    ["record", "shapes"],
+  ])("may not contain %s unless the entry lists it", (text, name) => {
+    expect(inCast(text)).toEqual(denied("struct", name));
+    const listing = grant(["cast"], { structs: ["Other", "User", "Date", ":shapes"] });
+    expect(inCast(text, [listing])).toEqual(name === undefined ? denied("struct") : undefined);
+  });
+
+  it("may contain the structs of its own rule and of all routes, but not those of other rules", () => {
+    const rule = (operation: string, name: string) => grant([operation], { isRule: true, structs: [name] });
+    const grants = [rule("call", "Call"), rule("cast", "Cast"), grant(["call"], { structs: ["Route"] })];
+    expect(["Call", "Cast", "Route"].map((name) => inCast(struct(name), grants)?.what)).toEqual([
+      "struct",
+      undefined,
+      undefined,
+    ]);
+  });
+
+  it.each(["export", "lambda", "ecto"])(
+    "may contain the fun %s only with funs, and is read on after it",
+    (fun) => {
+      const withFuns = [grant(["cast"], { funs: true })];
+      expect(inCast(fun)).toEqual(denied("fun"));
+      expect(inCast(`{${fun}, a}`, withFuns)).toBeUndefined();
+      expect(inCast(`{${fun}, ${struct("User")}}`, withFuns)).toEqual(denied("struct", "Elixir.User"));
+    },
+  );
+
+  it.each([
+    ["tuples", (inner: Term) => tuple(inner)],
+    ["the values of maps", (inner: Term) => new TermMap([[1, inner]])],
+    ["the keys of maps", (inner: Term) => new TermMap([[inner, 1]])],
+  ])("may be nested only so deeply in %s", (_, wrap) => {
+    const atDepth = (depth: number) =>
+      judge("{'$gen_cast', deep}", [CASTS], {}, { deep: nested(depth, wrap) });
+    expect(atDepth(MAX_STRICT_DEPTH - 1)).toBeUndefined();
+    expect(atDepth(MAX_STRICT_DEPTH)).toEqual(denied("size"));
+  });
+});
+
+describe("an answer", () => {
+  const awaited = { takeAnswer: ({ ref }) => equals(ref, REF) };
+
+  it("needs no grant while its call is open, and needs reply or info otherwise", () => {
+    expect(judge(`{ref, ${struct("User")}}`, [], awaited)).toBeUndefined();
+    expect(judge("a", [], { takeAnswer: () => true, isStreaming: () => true })?.what).toBe("operation");
+    expect(judge("{alias_ref, a}", [], awaited)).toEqual({ what: "answer", operation: INFO });
+    expect(judge("{alias_ref, a}", [CASTS], awaited)?.what).toBe("operation");
+    for (const operation of ["reply", "info"])
+      expect(judge("{alias_ref, a}", [grant([operation])], awaited)).toBeUndefined();
+  });
+
+  it("may contain no fun but Ecto's, unless the grant for replies has funs", () => {
+    const FUN = { what: "fun", operation: REPLY };
+    expect(judge(`{ref, [ecto, record, ${struct("User")}]}`, [], awaited)).toBeUndefined();
+    for (const fun of ["export", "lambda", "ecto_other", "not_ecto"])
+      expect(judge(`{ref, [ecto, ${fun}]}`, [], awaited)).toEqual(FUN);
+    expect(judge("{ref, export}", [grant(["cast"], { funs: true }), grant(["reply"])], awaited)).toEqual(FUN);
+    expect(judge("{ref, export}", [CASTS, grant(["reply"], { funs: true })], awaited)).toBeUndefined();
+  });
+
+  it("is not read at all if it has no fun, so its depth does not matter", () => {
+    expect(judge("{ref, deep}", [], awaited, { deep: nested(MAX_STRICT_DEPTH + 1, tuple) })).toBeUndefined();
+  });
+});
+
+it("a reader may ask for more only while its stream is open", () => {
+  const open = { isStreaming: (alias) => equals(alias, REF) };
+  expect(judge("{'$more', ref, 1}", [], open)).toBeUndefined();
+  expect(judge("{'$more', alias_ref, 1}", [], open)?.what).toBe("operation");
+});
+
+it("an exit reason may contain any struct, but a message that imitates one and a function's arguments may not", () => {
+  const all = [grant(["exit", "call"])];
+  expect(judge(struct("Error"), all, { operation: EXIT })).toBeUndefined();
+  expect(judge(`{'EXIT', pid, ${struct("Error")}}`, all)?.what).toBe("struct");
+  expect(judge(`[${struct("Error")}]`, all, { operation: CALL })?.what).toBe("struct");
+});
+
+describe("a broadcast", () => {
+  const ORDERS = { topics: ["orders:*"] };
+  const message = (payload = "a", topic = '<<"orders:1">>', dispatcher = "'Elixir.Phoenix.PubSub'") =>
+    `{forward_to_local, ${topic}, ${payload}, ${dispatcher}}`;
+  const filtersOf = (entries: object[]) =>
+    [
+      ...compileFilters(
+        entries.map((entry) => phoenixPubSub({ from: "a", to: "b", name: "Shop", ...entry })),
+      ).values(),
+    ][0];
+  const send = (text: string, entries: object[] = [ORDERS], grants: object[] = []) =>
+    judge(text, grants, { pubSub: filtersOf(entries) });
+
+  it("goes only to a PubSub's worker, which takes nothing else", () => {
+    const INFOS = [grant(["info", "monitor"])];
+    expect(send(message())).toBeUndefined();
+    expect(judge(message(), INFOS)).toEqual({ what: "pubsub" });
+    for (const text of [
+      "{a, <<\"orders:1\">>, a, 'Elixir.Phoenix.PubSub'}",
+      message("a", "'orders:1'"),
+      message("a", "[]"),
+      message("a", `<<"orders:${"x".repeat(3994)}">>`),
+    ])
+      expect(send(text, [ORDERS], INFOS)).toEqual({ what: "pubsub" });
+    expect(
+      judge("a", INFOS, { operation: OPERATION.MONITOR, body: undefined, pubSub: filtersOf([ORDERS]) }),
+    ).toBeUndefined();
+  });
+
+  it("needs one entry that lists its topic", () => {
+    const entries = [{}, { exceptTopics: ["a"] }, { topics: ["users:*"] }];
+    expect(send(message(), entries)).toEqual({ what: "topic", entry: "groups[0]" });
+    expect(send(message(), [...entries, ORDERS])).toBeUndefined();
+  });
+
+  it("needs that entry to list its dispatcher, its payload's operation and its structs", () => {
+    const entry = "groups[0]";
+    const wider = [
+      ORDERS,
+      { ...ORDERS, dispatchers: ["Phoenix.PubSub", "Mine"], operations: ["cast"], structs: ["User"] },
+    ];
+    for (const [text, denial] of [
+      [message("a", undefined, "'Elixir.Mine'"), { what: "dispatcher", name: "Elixir.Mine", entry }],
+      [message("{'$gen_cast', a}"), { what: "payload", operation: CAST, entry }],
+      [message(struct("User")), { what: "struct", name: "Elixir.User", operation: INFO, entry }],
+    ]) {
+      expect(send(text)).toEqual(denial);
+      expect(send(text, wider)).toBeUndefined();
+    }
+    expect(send(message("a", undefined, "1"), [{ ...ORDERS, dispatchers: ["*"] }])).toEqual({
+      what: "dispatcher",
+      entry,
+    });
+  });
+
+  it("has a fun only if the grant for info allows it, and no reply address of another cluster", () => {
+    expect(send(message("export"))?.what).toBe("fun");
+    expect(send(message("export"), [ORDERS], [grant(["info"], { funs: true })])).toBeUndefined();
+    expect(send(message("{foreign_pid, a}"))).toBeUndefined();
+    expect(
+      send(message("{'$gen_call', {foreign_pid, ref}, a}"), [{ ...ORDERS, operations: ["call"] }]),
+    ).toEqual({ what: "address" });
+  });
+});
+
+it("a request with too many terms is denied", () => {
+  /** Writing this many terms one by one would take seconds. The list and its tail count too. */
+  const withTerms = (count: number) => {
+    const header = Buffer.from([TAG.LIST, 0, 0, 0, 0]);
+    header.writeUInt32BE(count - 2, 1);
+    const bytes = Buffer.concat([header, Buffer.alloc(count - 1, TAG.NIL)]);
+    const body = new TermWriter({ attachBytes: Number.POSITIVE_INFINITY });
+    body.copy(bytes, 0, bytes.length);
+    return judge("a", [grant(["info"])], { body });
+  };
+  expect(withTerms(MAX_STRICT_TERMS)).toBeUndefined();
+  expect(withTerms(MAX_STRICT_TERMS + 1)?.what).toBe("size");
+});

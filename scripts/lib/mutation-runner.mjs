@@ -1,0 +1,150 @@
+// A test runner for Stryker that keeps the bridge's modules loaded. Stryker's own runner for vitest starts a worker and loads them
+// again for every mutant, which takes seconds, while the tests themselves take milliseconds. This one bundles the tests once, and
+// runs them in its own process with vitest's `startTests`.
+import { cpSync, existsSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build } from "esbuild";
+import { root } from "./root.mjs";
+
+const CONFIG = {
+  root,
+  setupFiles: [],
+  sequence: { hooks: "stack", setupFiles: "list" },
+  // Stryker ends a run that takes too long, and replaces this process.
+  testTimeout: 0,
+  hookTimeout: 0,
+  maxConcurrency: 1,
+  expect: { poll: { timeout: 2000, interval: 5 } },
+};
+
+/** How the instrumented source learns which mutant is active, and reports which test has reached which mutant. */
+const stryker = {};
+globalThis.__stryker__ = stryker;
+// Vitest's `expect` and `vi` take their options from the state of a worker.
+globalThis.__vitest_worker__ = { config: CONFIG, environment: { name: "node" }, providedContext: {} };
+
+class WarmRunner {
+  static inject = ["options"];
+  #source;
+  #tests;
+  #imports = 0;
+  #folder = "bundle";
+
+  constructor({ warm }) {
+    this.#source = warm.source;
+    this.#tests = warm.tests;
+  }
+
+  capabilities() {
+    return { reloadEnvironment: true };
+  }
+
+  /** Bundles the tests with the instrumented source. The working directory is Stryker's sandbox. */
+  async init() {
+    if (existsSync("bundle")) return;
+    const contents = readFileSync(this.#source, "utf8");
+    const source = join(root, this.#source);
+    const instrumented = {
+      name: "instrumented",
+      setup: ({ onLoad }) =>
+        onLoad({ filter: /\.ts$/ }, ({ path }) => (path === source ? { contents, loader: "ts" } : undefined)),
+    };
+    await build({
+      entryPoints: [this.#source, ...this.#tests].map((file) => ({
+        in: join(root, file),
+        out: outName(file),
+      })),
+      outdir: join(process.cwd(), "bundle"),
+      outExtension: { ".js": ".mjs" },
+      bundle: true,
+      splitting: true,
+      format: "esm",
+      platform: "node",
+      target: "node20",
+      conditions: ["@isthmus/source"],
+      external: ["vitest", "@aws-sdk/*", "@nats-io/*", "bufferutil", "nats", "pg", "utf-8-validate"],
+      banner: {
+        js: 'import { createRequire as need } from "node:module"; const require = need(import.meta.url);',
+      },
+      plugins: [instrumented],
+    });
+  }
+
+  async dryRun() {
+    const tests = await this.#run(undefined);
+    return { status: "complete", tests, mutantCoverage: stryker.mutantCoverage };
+  }
+
+  async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }) {
+    // Some mutants are in code that runs when the module is loaded. Node.js loads a copy of the bundle afresh.
+    if (reloadEnvironment) {
+      this.#folder = `bundle-${activeMutant.id}`;
+      cpSync("bundle", this.#folder, { recursive: true });
+    }
+    Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
+    const tests = await this.#run(testFilter && new Set(testFilter));
+    const failed = tests.find(({ status }) => status === FAILED);
+    const nrOfTests = tests.length;
+    if (failed === undefined) return { status: "survived", nrOfTests };
+    return { status: "killed", killedBy: [failed.id], failureMessage: failed.failureMessage, nrOfTests };
+  }
+
+  /**
+   * Runs tests until one fails. What a file does outside its tests counts as one more test, which stands for the whole file.
+   * @param {Set<string> | undefined} wanted the ids of the tests, or undefined for all
+   */
+  async #run(wanted) {
+    const vitest = createRequire(import.meta.url).resolve("vitest/package.json");
+    const { startTests } = await import(pathToFileURL(createRequire(vitest).resolve("@vitest/runner")).href);
+    const results = [];
+    const record = (id, name, error, timeSpentMs = 0) =>
+      results.push({
+        id,
+        name,
+        timeSpentMs,
+        status: error ? FAILED : PASSED,
+        failureMessage: error?.message,
+      });
+    const hasFailed = () => results.some(({ status }) => status === FAILED);
+    stryker.currentTestId = undefined;
+    try {
+      await import(bundleOf(this.#folder, this.#source));
+    } catch (error) {
+      record(this.#tests[0], "loading the source", error);
+    }
+    for (const file of this.#tests) {
+      if (hasFailed() || (wanted && ![...wanted].some((id) => id.startsWith(file)))) continue;
+      const idOf = (test) => `${file} ${test.id}`;
+      stryker.currentTestId = file;
+      const [{ result }] = await startTests([join(root, file)], {
+        config: CONFIG,
+        // The query makes Node.js evaluate the test file again, but not the modules that it imports.
+        importFile: () => import(`${bundleOf(this.#folder, file)}?${this.#imports++}`),
+        onBeforeRunTask(test) {
+          if (hasFailed() || (wanted && !wanted.has(file) && !wanted.has(idOf(test)))) test.mode = "skip";
+          else stryker.currentTestId = idOf(test);
+          globalThis.__vitest_worker__.current = test;
+        },
+        onAfterRunTask(test) {
+          stryker.currentTestId = file;
+          record(idOf(test), test.name, test.result.errors?.[0], test.result.duration);
+        },
+      });
+      record(
+        file,
+        file,
+        result?.state === "fail" ? (result.errors?.[0] ?? new Error("The file has failed.")) : undefined,
+      );
+    }
+    return results;
+  }
+}
+
+/** Stryker's values for the status of a test. */
+const [PASSED, FAILED] = [0, 1];
+const outName = (file) => file.replaceAll("/", "-");
+const bundleOf = (folder, file) => pathToFileURL(join(folder, `${outName(file)}.mjs`)).href;
+
+export const strykerPlugins = [{ kind: "TestRunner", name: "warm", injectableClass: WarmRunner }];
