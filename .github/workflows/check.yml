@@ -1,4 +1,5 @@
-# What `npm test` runs: lint, types, unit tests, and the most important tests with BEAM nodes.
+# What `npm test` runs: lint, types, unit tests, and the most important tests with BEAM nodes. On macOS, it also runs the other
+# tests with real nodes, except those that need Linux.
 name: check
 on: [push, pull_request]
 permissions:
@@ -10,16 +11,24 @@ jobs:
       matrix:
         # the oldest version that the packages support, and all maintained ones
         node: ["20.19", 22, 24, 26]
-        os: [ubuntu-latest]
-        include:
-          - { node: 24, os: macos-latest, only: --unit }
-    runs-on: ${{ matrix.os }}
+    runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
-      - if: ${{ !matrix.only }}
-        run: sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends erlang-base erlang-crypto
-      - run: npm test -- ${{ matrix.only }}
+      - run: sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends erlang-base erlang-crypto
+      - run: npm test
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: brew install erlang elixir openssl
+      # Linux answers on every loopback address, and macOS only on those that it was given.
+      - run: for i in $(seq 2 30); do sudo ifconfig lo0 alias "127.0.0.$i" up; done
+      - run: npm test -- --portable

@@ -9,15 +9,23 @@ on:
 permissions:
   contents: read
 jobs:
-  all:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        # the names in scripts/lib/nightly-parts.mjs
+        part: [week, histories, simulator, packages, fuzz, pods, deploy, faults, discovery, boundary, rest]
     runs-on: ubuntu-latest
     container:
       image: debian:12
       options: --privileged
-    timeout-minutes: 330
+    timeout-minutes: 120
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git xz-utils
       - uses: actions/checkout@v7
+        with:
+          # Some tests read earlier releases from the history.
+          fetch-depth: 0
       # Tests run git, which refuses a checkout that belongs to a user outside the container.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v7
@@ -28,10 +36,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: npm test -- --nightly
+      - run: npm test -- --nightly=${{ matrix.part }}
       - if: always()
         uses: actions/upload-artifact@v7
         with:
-          name: test-reports
+          name: test-reports-${{ matrix.part }}
           path: .test-cache/reports
           include-hidden-files: true

@@ -2,7 +2,9 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startNode } from "@isthmus/core";
 import { listNames } from "@isthmus/epmd-client";
+import { atom } from "@isthmus/etf";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { freePorts, type Running, start } from "./support/isthmus.ts";
 
@@ -64,13 +66,23 @@ describe("isthmus run", () => {
       await expect(listNames({ port })).rejects.toMatchObject({ code: "EPMD_UNREACHABLE" });
   });
 
-  // Retried, because any thread may receive a signal. On a busy machine the second signal can be handled after the
-  // shutdown.
-  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", { retry: 3 }, async () => {
-    const { child, printed, ended } = await run();
+  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", async () => {
+    const { child, printed, ended, ports } = await run();
     await printed("isthmus started");
-    // The shutdown is fast, so both signals must already be pending when the process resumes.
-    for (const signal of ["SIGSTOP", "SIGINT", "SIGTERM", "SIGCONT"] as const) child.kill(signal);
+    // The shutdown waits for a node that reads nothing, so it is still going on when the second signal arrives.
+    const options = {
+      name: "slow@127.0.0.1",
+      cookie: "s3cret",
+      epmd: { port: ports[0]! },
+      listen: false,
+    } as const;
+    await using node = await startNode(options);
+    await node.connect("bridge@127.0.0.1");
+    node.connection(atom("bridge@127.0.0.1"))!.pause();
+    await printed("node connected");
+    child.kill("SIGINT");
+    await printed("shutting down");
+    child.kill("SIGTERM");
     const { status, stdout } = await ended;
     expect(entries(stdout).at(-1)).toMatchObject({
       level: "warn",

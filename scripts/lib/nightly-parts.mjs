@@ -1,0 +1,26 @@
+/**
+ * The parts of the nightly run, each with the paths of its test files. Each part should take at most 80 minutes on two cores. A file
+ * belongs to the first part that matches, and the last part takes whatever is left, so that no new file can be forgotten.
+ * @type {Readonly<Record<string, RegExp>>}
+ */
+export const NIGHTLY_PARTS = {
+  week: /^packages\/bridge\/test\/simulator\/growth\./,
+  histories: /^packages\/bridge\/test\/simulator\/(simulator|determinism)\./,
+  simulator: /^packages\/bridge\/test\/simulator\//,
+  packages: /^(packages|test\/documentation)\//,
+  fuzz: /^test\/fuzz\//,
+  pods: /^test\/deploy\/pods\./,
+  deploy: /^test\/(deploy|releases|runtimes)\//,
+  faults: /^test\/(faults|fairness|pool|trunk)\//,
+  discovery: /^test\/(discovery|formation|applications)\//,
+  boundary: /^test\/(attacks|interop)\//,
+  rest: /^/,
+};
+
+/** The part that also installs the packed packages. */
+export const PACKING_PART = "deploy";
+
+/** @param {string} file the path of a test file, from the root of the repository @returns {string} */
+export function nightlyPartOf(file) {
+  return Object.keys(NIGHTLY_PARTS).find((name) => NIGHTLY_PARTS[name].test(file));
+}
