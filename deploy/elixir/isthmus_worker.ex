@@ -705,8 +705,13 @@ defmodule Isthmus.Worker.Optional do
       :erlang.module_loaded(module) -> true
       :persistent_term.get({__MODULE__, module}, false) -> false
       Code.ensure_loaded?(module) -> true
-      true -> :persistent_term.put({__MODULE__, module}, true) && false
+      true -> remember_missing(module)
     end
+  end
+
+  defp remember_missing(module) do
+    :persistent_term.put({__MODULE__, module}, true)
+    false
   end
 
   @spec emit([atom], map, map) :: :ok

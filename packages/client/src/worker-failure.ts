@@ -21,14 +21,10 @@ export class HandlerFailure {
     const { name, code, message } = (isRaised ? {} : Object(error)) as Record<string, unknown>;
     const isPlainObject = !isRaised && Object(error) === error && typeof message !== "string";
     this.reason = crashReason(isPlainObject ? inspect(error, { breakLength: Infinity }) : error);
-    this.text = isRaised ? this.summary : bounded(traceOf(error));
+    this.text = isRaised ? describe(this.reason) : bounded(traceOf(error));
     this.#name = typeof name === "string" ? bounded(name) : NIL;
     this.#code =
       typeof code === "string" ? bounded(code) : Number.isSafeInteger(code) ? (code as number) : NIL;
-  }
-
-  get summary(): string {
-    return describe(this.reason);
   }
 
   /** The reason for a caller that can make an `Isthmus.Worker.Error` of it. The caller logs it if we could not. */
