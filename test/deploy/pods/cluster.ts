@@ -43,7 +43,7 @@ export async function startCluster(): Promise<Cluster> {
     CNI: join(runtime, "usr/lib/cni"),
     BASE: base,
     PROJECT: root,
-    VERSION: JSON.parse(readFileSync(join(root, "package.json"), "utf8")).version,
+    VERSION: /^appVersion: (.*)$/m.exec(readFileSync(join(root, "deploy/helm/Chart.yaml"), "utf8"))![1],
   };
   // `env -i` keeps the machine's proxy settings out of the cluster.
   const clean = ["-i", ...Object.entries(variables).map(([name, value]) => `${name}=${value}`)];
