@@ -1,7 +1,7 @@
 // `npm run release`: builds all files of a release in dist/release: the Linux binaries, the image for both architectures, the
-// packages, a bill of materials, the notes from the changelog, and their checksums.
+// packages, the Helm chart, the source of the Mix package, a bill of materials, the notes from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
-// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names.
+// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names, and ISTHMUS_HELM names a folder that has bin/helm.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -26,6 +26,8 @@ await main(async () => {
   const notes = notesOf(version);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
+  await packChart(version);
+  await packMixSource(version);
 
   const { status } = await run(process.execPath, [join(root, "scripts", "program.mjs")], { cwd: root });
   if (status !== 0) return status;
@@ -55,6 +57,15 @@ function wantedVersion() {
       throw new StepFailed(
         `${name} has version ${other}, but the repository has ${version}. Make them equal.`,
       );
+  for (const [file, line] of [
+    ["deploy/helm/Chart.yaml", `\nversion: ${version}\nappVersion: ${version}\n`],
+    ["beam/mix.exs", `@version "${version}"`],
+    ["beam/src/isthmus_beam.app.src", `{vsn, "${version}"}`],
+  ])
+    if (!readFileSync(join(root, file), "utf8").includes(line))
+      throw new StepFailed(
+        `The repository has version ${version}, but ${file} has another. Make them equal.`,
+      );
   const { GITHUB_REF_TYPE, GITHUB_REF_NAME } = process.env;
   if (GITHUB_REF_TYPE === "tag" && GITHUB_REF_NAME !== `v${version}`)
     throw new StepFailed(
@@ -68,6 +79,25 @@ function notesOf(version) {
   const section = changelog.split(/^## /m).find((one) => one.split(/\s/, 1)[0] === version);
   if (section === undefined) throw new StepFailed(`CHANGELOG.md has no section "## ${version}".`);
   return `${section.slice(section.indexOf("\n")).trim()}\n`;
+}
+
+async function packChart(version) {
+  const { ISTHMUS_HELM: tools } = process.env;
+  const helm = tools ? join(tools, "bin", "helm") : "helm";
+  const args = ["package", "deploy/helm", `--destination=${folder}`];
+  if (!(await quietStep("Packing the chart", helm, args, { cwd: root })))
+    throw new StepFailed("The chart could not be packed. Check that helm is installed.");
+  // Helm's own name for the file looks like that of an npm package.
+  renameSync(join(folder, `isthmus-${version}.tgz`), join(folder, `isthmus-chart-${version}.tgz`));
+}
+
+/** Packs the committed files of beam/, without its tests, which need the rest of the repository. */
+async function packMixSource(version) {
+  const name = `isthmus_beam-${version}`;
+  const output = [`--prefix=${name}/`, `--output=${join(folder, `${name}.tar.gz`)}`];
+  const args = ["archive", ...output, "HEAD:beam", ":!test"];
+  if (!(await quietStep("Packing the Mix package", "git", args, { cwd: root })))
+    throw new StepFailed("The Mix package could not be packed. Make the release from a git checkout.");
 }
 
 /** Writes an image archive for each architecture, for `docker load`. The images also stay in buildah's storage, so the workflow can push them. */

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -10,6 +10,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const release = join(root, "dist", "release");
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const architectures = ["amd64", "arm64"];
+const helm = process.env["ISTHMUS_HELM"] || join(homedir(), ".cache/isthmus/services/helm");
 let folder: string;
 
 function run(command: string, args: readonly string[], cwd = root, env = {}): string {
@@ -34,7 +35,10 @@ beforeAll(() => {
     buildah("build", `--platform=linux/${architecture}`, `--tag=base-${architecture}`, ".");
   }
   buildah("manifest", "create", "localhost/base", ...architectures.map((one) => `localhost/base-${one}`));
-  run("npm", ["run", "release", "--", join(root, "SECURITY.md")], root, env);
+  run("npm", ["run", "release", "--", join(root, "SECURITY.md")], root, {
+    ...env,
+    ISTHMUS_HELM: helm === "none" ? "" : helm,
+  });
 }, 900_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -47,6 +51,26 @@ it("has all files, with their checksums", () => {
   expect(readdirSync(join(release, "npm"))).toHaveLength(readdirSync(join(root, "packages")).length);
   expect(readFileSync(join(root, "CHANGELOG.md"), "utf8")).toContain(
     readFileSync(join(release, "NOTES.md"), "utf8"),
+  );
+});
+
+it("has a chart that installs the release's image", () => {
+  const args = [
+    "template",
+    join(release, `isthmus-chart-${version}.tgz`),
+    "--set-file=config=deploy/kubernetes/one-bridge/isthmus.yaml",
+  ];
+  expect(run(helm === "none" ? "helm" : join(helm, "bin/helm"), args)).toContain(
+    `image: "isthmus:${version}"`,
+  );
+});
+
+it("has the source of the Mix package, which compiles by itself", () => {
+  run("tar", ["-xf", join(release, `isthmus_beam-${version}.tar.gz`)], folder);
+  const source = join(folder, `isthmus_beam-${version}`);
+  run("mix", ["compile", "--warnings-as-errors"], source);
+  expect(readFileSync(join(source, "_build/dev/lib/isthmus_beam/ebin/isthmus_beam.app"), "utf8")).toContain(
+    `"${version}"`,
   );
 });
 
