@@ -27,6 +27,7 @@ function write(file, name, count, version) {
     ...times((tenant) => route(`${tenant}.Orders`)),
     "policy:",
     ...times((tenant) => `  - { action: allow, from: a, to: b, names: ${tenant}.Orders, max_bytes: 1000 }`),
+    "  - { action: deny, from: a, to: b, pid: true, operations: [call, cast, info] }",
   ];
   writeFileSync(file, lines.join("\n"), { mode: 0o600 });
 }
