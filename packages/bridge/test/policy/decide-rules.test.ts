@@ -250,4 +250,5 @@ it("a broadcast is judged by the entries of its own PubSub, and the first of the
     { entry: "groups[1]", stoppedBy: "presence", pattern: "phx_presence:*" },
   ]);
   expect(verdict("a", "Unknown")).toBeUndefined();
+  expect(verdict("phx_presence:a", "Other")).toEqual({ entry: "groups[0]" });
 });
