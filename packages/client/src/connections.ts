@@ -5,6 +5,7 @@ import { emitGuarded } from "@isthmus/core/internal";
 import { type Atom, atom } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { backoffDelays } from "@isthmus/wire/internal";
+import { Bridges } from "./bridges.ts";
 import type { NodeFinder } from "./discovery.ts";
 import { clientError } from "./errors.ts";
 import { Liveness } from "./liveness.ts";
@@ -55,7 +56,10 @@ export class ClientConnections {
   forgotten: (node: string, since: Date) => void = () => undefined;
   /** Called after our node has been renamed. */
   renamed: () => void = () => undefined;
+  /** Called when a node has disconnected. */
+  disconnected: (node: string) => void = () => undefined;
   readonly liveness: Liveness;
+  readonly bridges: Bridges;
   readonly #nextName: ConnectionsOptions["nextName"];
   #renaming: Promise<void> | undefined;
   readonly #logger: Logger;
@@ -98,6 +102,7 @@ export class ClientConnections {
     this.#names = names.map((name) => atom(name));
     this.#nextName = nextName;
     this.liveness = new Liveness(node, tickTimeMs, closing);
+    this.bridges = new Bridges(node);
     node.onNodeEvent((event) => {
       if (this.#has(event.node) && !closing.aborted) {
         if (event.type === "up") this.#up(event.node);
@@ -257,7 +262,9 @@ export class ClientConnections {
   }
 
   #pick(): Atom | undefined {
-    const ready = this.#names.filter((name) => this.#connected(name) && !this.#preparing.has(name.text));
+    const usable = this.#names.filter((name) => this.#connected(name) && !this.#preparing.has(name.text));
+    const staying = usable.filter(({ text }) => !this.bridges.isDraining(text));
+    const ready = staying.length > 0 ? staying : usable;
     if (this.#balance === "first" || ready.length < 2) return ready[0];
     if (this.#balance === "round-robin") return ready[this.#turn++ % ready.length];
     const chosen = this.#balance(ready.map(({ text }) => text));
@@ -273,6 +280,7 @@ export class ClientConnections {
   }
 
   #up(node: string): void {
+    this.bridges.up(node);
     this.#history.set(node, {
       upAt: performance.now(),
       quickLosses: this.#history.get(node)?.quickLosses ?? 0,
@@ -301,6 +309,7 @@ export class ClientConnections {
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
     void this.#reconnect(node, true);
+    this.disconnected(node);
     this.emit("disconnect", { node, reason });
     this.#forget();
   }
@@ -311,6 +320,7 @@ export class ClientConnections {
       if (this.#has(node)) continue;
       this.#lostSince.delete(node);
       this.forgotten(node, since);
+      this.bridges.forget(node);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Adds the arguments of a failed request to its error message, along with advice on common mistakes. */
 import { elixirText } from "@isthmus/core/internal";
-import { type Term, TermMap, Tuple } from "@isthmus/etf";
+import { Atom, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Request } from "./requests.ts";
 
@@ -11,8 +11,14 @@ const REMOTE_FAILURES: ReadonlySet<string> = new Set(["CALL_EXIT", "RPC_FAILED"]
  * Returns the error that the application sees for a failed request. The error is created anew so that its
  * stack trace includes the caller.
  * @param showsValues whether the message may contain the strings and numbers that were sent
+ * @param isBehindBridge whether the client's nodes are bridges
  */
-export function explained(error: unknown, request: Request, showsValues: boolean): unknown {
+export function explained(
+  error: unknown,
+  request: Request,
+  showsValues: boolean,
+  isBehindBridge = false,
+): unknown {
   if (!isIsthmusError(error)) return error;
   const { code, cause, context } = error;
   let { message } = error;
@@ -20,8 +26,18 @@ export function explained(error: unknown, request: Request, showsValues: boolean
     const subject = request.kind === "function" ? "The arguments were" : "The request was";
     const advice = /function.clause/i.test(message) ? adviceFor(request) : "";
     message += ` ${subject} ${elixirText(request.sent, showsValues)}.${advice}`;
+    if (isBehindBridge) message += adviceAboutBridge(context?.["reason"]);
   }
   return new IsthmusError(code, message, { cause, context });
+}
+
+/** A bridge answers a denied call as if its receiver did not exist. */
+function adviceAboutBridge(reason: unknown): string {
+  const last = reason instanceof Tuple ? reason.elements.at(-1) : reason;
+  const text = last instanceof Atom ? last.text : "";
+  const where = 'Look for "signal denied" in its log, which says what would allow it.';
+  if (text === "refused") return ` The call has run, but the bridge has denied its answer. ${where}`;
+  return text === "noproc" || text === "undef" ? ` The bridge may have denied the call. ${where}` : "";
 }
 
 /** Guesses the caller's mistake after a `FunctionClauseError`, and returns a sentence of advice or an empty string. */

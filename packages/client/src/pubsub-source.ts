@@ -18,6 +18,8 @@ export interface PubSubSource {
   returned(node: string, since?: Date): Promise<void> | undefined;
   /** Called when discovery has dropped a disconnected node. */
   forgotten?(node: string, since: Date): void;
+  /** Called when a node has disconnected. */
+  disconnected?(node: string): void;
   /** Called after our node has been renamed. */
   renamed?(): void;
 }
@@ -49,7 +51,7 @@ export async function isStarting(
   start: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (performance.now() - start > COMPILING_MS) return false;
+  if (performance.now() - start > COMPILING_MS || own.connection(atom(node))?.peerIsBridge) return false;
   const ask = (module: string, name: string, args: Term[]) =>
     own.processes.erpc.call(node, module, name, args, { signal }).catch(() => undefined);
   const status = await ask("init", "get_status", []);
@@ -58,10 +60,12 @@ export async function isStarting(
   return !Array.isArray(groups) || groups.length === 0;
 }
 
-export function missing(node: string, name: string): Error {
+export function missing(node: string, name: string, isBridge = false): Error {
   return clientError(
     "PUBSUB_MISSING",
-    `${node} has no PubSub server ${name}. Check the name, and make sure that the server has been started.`,
+    isBridge
+      ? `The bridge ${node} does not forward ${name} to this cluster. Check the name, and add an entry with phoenix_pubsub under groups.`
+      : `${node} has no PubSub server ${name}. Check the name, and make sure that the server has been started.`,
   );
 }
 

@@ -20,6 +20,7 @@ import {
 } from "@isthmus/core";
 import { type Atom, atom, equals, type Pid, type Term } from "@isthmus/etf";
 import { isIsthmusError, registeredName } from "@isthmus/wire";
+import type { Bridges } from "./bridges.ts";
 import {
   isStarting,
   longer,
@@ -81,11 +82,14 @@ export class PubSubs implements PubSubSource {
   readonly #connected: (signal: AbortSignal) => Promise<unknown>;
   /** The servers, keyed by their registered names. */
   readonly #servers = new Map<string, Server>();
+  readonly #bridges: Bridges;
   #scope: PgScope | undefined;
 
   /** @param connected resolves when at least one node is connected */
-  constructor(node: HiddenNode, connected: (signal: AbortSignal) => Promise<unknown>) {
+  constructor(node: HiddenNode, connected: (signal: AbortSignal) => Promise<unknown>, bridges: Bridges) {
     this.#node = node;
+    this.#bridges = bridges;
+    bridges.onChange = (bridge) => this.#mayHaveMissed(bridge);
     this.#connected = connected;
   }
 
@@ -140,8 +144,30 @@ export class PubSubs implements PubSubSource {
   #listen(server: Server, entry: Topic): void {
     entry.stop = server.pubSub.subscribe(entry.topic, ({ message }) => {
       this.#beforeEvent(server);
-      entry.sink.event(message);
+      const bridge = this.#bridges.first;
+      // Behind a bridge, a reader that falls behind gets a gap, as it does when the bridge disconnects it for that.
+      if (bridge === undefined) entry.sink.event(message);
+      else if (!entry.sink.offer(message))
+        entry.sink.gap({
+          node: bridge,
+          pubSub: server.name,
+          topic: entry.topic,
+          from: new Date(),
+          to: new Date(),
+        });
     });
+  }
+
+  /** The other bridges of a pool take over from one that has disconnected, so its gap ends without waiting for its return. */
+  disconnected(node: string): void {
+    const other = this.#node
+      .nodes()
+      .find((one) => this.#bridges.has(one.node) && !this.#bridges.isDraining(one.node));
+    if (other !== undefined && this.#bridges.has(node)) this.#mayHaveMissed(other.node);
+  }
+
+  #mayHaveMissed(bridge: string): void {
+    for (const server of this.#servers.values()) void this.#rejoin(server, bridge, new Date(), false);
   }
 
   /**
@@ -243,7 +269,8 @@ export class PubSubs implements PubSubSource {
   #beforeEvent(server: Server): void {
     if (server.away.size === 0) return;
     const [node, other] = this.#scope?.nodes() ?? [];
-    if (node !== undefined && other === undefined) reportGap(server, node);
+    // A bridge's event may come from any of the nodes behind it.
+    if (node !== undefined && other === undefined && !this.#bridges.has(node)) reportGap(server, node);
   }
 
   /** Fails the subscriptions if none of the connected nodes has a PubSub server with the requested name. */
@@ -258,7 +285,8 @@ export class PubSubs implements PubSubSource {
       if (isMissing && performance.now() - start > STARTING_MS) {
         const starting = await Promise.all(nodes.map((node) => isStarting(this.#node, node, start, signal)));
         if (!starting.includes(true))
-          for (const { sink } of [...server.topics]) sink.fail(missing(nodes.join(", "), server.name));
+          for (const { sink } of [...server.topics])
+            sink.fail(missing(nodes.join(", "), server.name, this.#bridges.has(nodes[0]!)));
       }
       await setTimeout(pause, undefined, { signal, ref: false }).catch(() => undefined);
     }
@@ -281,7 +309,7 @@ export class PubSubs implements PubSubSource {
     for (let pause = POLL_MS; ; pause = longer(pause)) {
       const { hasServer, hasUs } = await this.#members(node, server, signal);
       if (!(hasServer || (await isStarting(this.#node, node, start, signal))))
-        throw missing(node, server.name);
+        throw missing(node, server.name, this.#bridges.has(node));
       if (hasServer && hasUs) return;
       await setTimeout(pause, undefined, { signal });
     }
@@ -289,6 +317,8 @@ export class PubSubs implements PubSubSource {
 
   /** Asks a node whether it has the PubSub server, and whether we are a member of every group in its pool. */
   async #members(node: string, { pubSub }: Server, signal: AbortSignal) {
+    const ofBridge = this.#bridges.has(node) ? await this.#askBridge(node, pubSub, signal) : undefined;
+    if (ofBridge !== undefined) return ofBridge;
     const first = pubSub.groups[0] as Atom;
     const isOfNode = (pid: Pid): boolean => pid.node.text === node;
     // As soon as we learn which groups the node has, we join all of them. The node handles our joins in order, so we
@@ -301,6 +331,18 @@ export class PubSubs implements PubSubSource {
     // Compare the whole pid, because the node may still list our process from a subscription that has ended.
     const hasJoined = ofLast?.some((pid) => equals(pid, pubSub.pid)) === true;
     return { hasServer, hasUs: hasJoined && (knowsPool || !hasServer) };
+  }
+
+  async #askBridge(
+    node: string,
+    pubSub: PhoenixPubSub,
+    signal: AbortSignal,
+  ): ReturnType<Bridges["subscribed"]> {
+    // The answer is about any member of the group, so the bridge must already have had our own join.
+    const hasOurJoin = this.#scope?.nodes().includes(node) === true;
+    if (hasOurJoin) await this.#scope?.seen([node]);
+    const answer = await this.#bridges.subscribed(node, pubSub.groups.at(-1) as Atom, signal);
+    return answer && { ...answer, hasUs: answer.hasUs && (hasOurJoin || this.#bridges.isDraining(node)) };
   }
 
   async #membersOn(node: string, group: Term, first: Term, signal: AbortSignal): Promise<readonly Pid[]> {
