@@ -1,4 +1,4 @@
-// An application that is made of the files in docs/runtimes.md, and the Elixir node that it calls.
+// An application that is made of the files in docs/runtimes.md, and the Elixir node that it calls through a strict bridge.
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,10 +7,12 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { expect } from "vitest";
-import { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
+import type { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
+import { WEB_COOKIE, Web } from "../strict/web.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 
-export const SHOP = "shop1@127.0.0.1";
+export { SHOP } from "../strict/web.ts";
+
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 export class Application {
@@ -18,18 +20,17 @@ export class Application {
   readonly nodes: ElixirNodes;
   readonly #processes: OwnedProcess[] = [];
 
-  private constructor(nodes: ElixirNodes) {
-    this.nodes = nodes;
+  readonly #web: Web;
+
+  private constructor(web: Web) {
+    this.#web = web;
+    this.nodes = web.nodes;
   }
 
   /** @param packages npm packages to install, with exact versions */
   static async start(packages: readonly string[]): Promise<Application> {
-    const application = new Application(await ElixirNodes.start());
-    application.write("shop.exs", 'IO.puts("ready")\nProcess.sleep(:infinity)');
-    // a long tick time, so that the node does not drop a frozen client by itself
-    const options = ["--erl", "-kernel net_ticktime 300"];
-    const shop = application.nodes.node(SHOP, join(application.folder, "shop.exs"), "biscuit", options);
-    await Promise.all([shop, application.#install(packages)]);
+    const application = new Application(await Web.start());
+    await Promise.all([application.#web.bridge(), application.#install(packages)]);
     return application;
   }
 
@@ -80,7 +81,7 @@ export class Application {
       "env",
       ["-C", this.folder, process.execPath, ...args],
       {
-        COOKIE: "biscuit",
+        WEB_COOKIE,
         ERL_EPMD_PORT: String(this.nodes.epmd.port),
         ...environment,
       },
@@ -91,7 +92,7 @@ export class Application {
 
   async stop(): Promise<void> {
     for (const one of this.#processes) await one.stop();
-    await this.nodes.stop();
+    await this.#web.stop();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -1,7 +1,7 @@
 // Next.js bundles the client once for route handlers and once for pages, and again after each edit.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { freePort } from "../support/epmd.ts";
-import { Application, printed, SHOP } from "./application.ts";
+import { Application, printed } from "./application.ts";
 
 const NEXT = "node_modules/next/dist/bin/next";
 let application: Application;
@@ -15,7 +15,17 @@ beforeAll(async () => {
     "app/page.js",
     `import { load } from "../load.mjs";
 export const dynamic = "force-dynamic";
-export default async function Page() { return <p>{await load()}</p>; }`,
+export default async function Page() { return <><p>{await load()}</p>{(await globalThis.shop).status().name}</>; }`,
+  );
+  application.write(
+    "app/more/route.js",
+    `import { getShop } from "../../shop.mjs";
+export const dynamic = "force-dynamic";
+export async function GET() {
+  const shop = await getShop();
+  const denied = await shop.call("System", "cmd", ["id", []]).catch((error) => error.message);
+  return Response.json([await shop.call("MyApp.Web", "greet", ["Ada"]), denied, shop.status().name]);
+}`,
   );
   // the development server would ask the npm registry for a newer version
   application.write(
@@ -27,7 +37,7 @@ globalThis.fetch = (to, ...rest) =>
 }, 600_000);
 afterAll(() => application?.stop());
 
-it("routes and pages send the same terms through one client, also after a hot reload", async () => {
+it("routes and pages call their three functions through one client, also after a hot reload, and nothing else", async () => {
   const port = String(await freePort());
   const server = await application.node([NEXT, "dev", "-H", "127.0.0.1", "-p", port], {
     NEXT_TELEMETRY_DISABLED: "1",
@@ -39,7 +49,7 @@ it("routes and pages send the same terms through one client, also after a hot re
   expect(await get("/")).toContain("<p>[limit: 10]</p>");
   application.edit("app/api/route.js", "42", "43");
   await expect.poll(() => get("/api")).toBe('"{:order, 43}"');
-  await using shop = await application.nodes.connect(SHOP);
-  const [count] = await shop.call("Code", "eval_string", ["length(Node.list(:hidden))"]);
-  expect(count).toBe(2);
+  const [greeting, denied, name] = JSON.parse(await get("/more"));
+  expect([greeting, denied]).toEqual(["ADA", expect.stringMatching(/System.cmd\/2 is undefined/)]);
+  expect(await get("/")).toContain(name);
 }, 600_000);

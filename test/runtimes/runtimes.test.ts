@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { WEB_COOKIE } from "../strict/web.ts";
 import { Application, printed, SHOP } from "./application.ts";
 
 let application: Application;
@@ -55,8 +56,7 @@ process.on("SIGTERM", () => workers.forEach(({ process }) => process.kill()));`,
   const names = await printed(primary, /(\S+) is ready/g, 2);
   expect(new Set(names).size).toBe(2);
   await using shop = await application.nodes.connect(SHOP);
-  const code = `:pg.start(:isthmus_workers)
-    for pid <- :pg.get_members(:isthmus_workers, MyApp.Worker), do: GenServer.call(pid, :name, 60_000)`;
+  const code = `for pid <- :pg.get_members(:isthmus_workers, MyApp.Worker), do: GenServer.call(pid, :name, 60_000)`;
   const answers = async () =>
     (await shop.call("Code", "eval_string", [code], { timeoutMs: 60_000 }))[0].sort();
   await expect.poll(answers).toEqual(names.sort());
@@ -78,13 +78,13 @@ await request();`,
   const [name] = await printed(instance, /answered HELLO (\S+)\n/g);
   await instance.pause();
   // this takes as long as the frozen one has to prove that it is alive
-  await using other = await application.nodes.connect(SHOP, { name });
+  await using other = await application.nodes.connect("to_shop@127.0.0.1", { name, cookie: WEB_COOKIE });
   instance.signal("SIGUSR2");
   instance.resume();
   const [, answer] = await printed(instance, /answered (.*)\n/g, 2);
   expect(answer).toMatch(/^HELLO remsh-js-/);
   expect(answer).not.toBe(`HELLO ${name}`);
-  expect(await other.call("String", "upcase", ["still here"])).toBe("STILL HERE");
+  expect(await other.call("MyApp.Web", "greet", ["still here"])).toBe("STILL HERE");
   expect(other.status().lostConnections).toBe(0);
   await instance.stop();
 });

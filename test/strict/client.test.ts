@@ -1,0 +1,149 @@
+// A Node.js program with a cookie of its own, behind the strict bridge of docs/web-servers.md.
+import { fileURLToPath } from "node:url";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
+import { start } from "../e2e/bridge-command.ts";
+import { PAGE, WEB_COOKIE, Web } from "./web.ts";
+
+const BRIDGE = "to_shop@127.0.0.1";
+const CLIENT = fileURLToPath(new URL("../../packages/client/dist/index.js", import.meta.url));
+const quiet = { debug() {}, info() {}, warn() {}, error() {} };
+let web: Web;
+beforeAll(async () => {
+  web = await Web.start();
+});
+afterEach(() => web.stopBridges());
+afterAll(() => web?.stop());
+
+const connect = (names: string | string[] = BRIDGE) =>
+  web.nodes.connect(names, { cookie: WEB_COOKIE, logger: quiet });
+const broadcast = (value: string) =>
+  web.elixir(`Phoenix.PubSub.broadcast(MyApp.PubSub, "orders:new", ${value}); :ok`);
+
+/** Starts the page's program, and waits until it listens. */
+async function program() {
+  const source = /```js\n([\s\S]*?)```/.exec(PAGE)![1]!.replace("@isthmus/client", CLIENT);
+  const started = start(["--input-type=module", "-e", source], {
+    WEB_COOKIE,
+    ERL_EPMD_PORT: String(web.nodes.epmd.port),
+  });
+  onTestFinished(() => started.kill());
+  await expect.poll(() => started.output).toContain("listening");
+  return started;
+}
+
+it("the page's program calls, serves, broadcasts and subscribes, and only System.cmd is denied", async () => {
+  const bridge = await web.bridge();
+  const started = await program();
+  expect(started.output).toMatch(/^ADA\n0\n.*undefined.*The bridge may have denied the call/s);
+  await broadcast('"a book"');
+  await expect.poll(() => started.output).toContain("a book");
+  await expect.poll(() => web.elixir("GenServer.call(MyApp.Carts, :count)")).toBe(1);
+  expect(await web.elixir("Isthmus.Worker.call(MyApp.Worker, {:double, 21}, 60_000)")).toBe(42);
+  expect(bridge.output.match(/signal denied/g)).toHaveLength(1);
+});
+
+it("a worker streams, and drains without failing a call", async () => {
+  await web.bridge();
+  await using shop = await connect();
+  await using other = await connect();
+  const handlers = {
+    *count() {
+      for (let i = 1; i <= 100; i++) yield i;
+    },
+  };
+  const worker = await shop.serve("MyApp.Worker", handlers);
+  await other.serve("MyApp.Worker", handlers);
+  const sum = "MyApp.Worker |> Isthmus.Worker.stream(:count, window: 4, timeout: 60_000) |> Enum.sum()";
+  expect(await web.elixir(sum)).toBe(5050);
+  const [sums] = await Promise.all([
+    web.elixir(`Enum.uniq(for _ <- 1..30, do: ${sum})`),
+    worker.drain(60_000),
+  ]);
+  expect(sums).toEqual([5050]);
+});
+
+it("errors say what the bridge does not forward", async () => {
+  await web.bridge();
+  await using shop = await connect();
+  await expect(shop.server("MyApp.Secrets").call("get")).rejects.toThrow(
+    "The bridge may have denied the call",
+  );
+  await expect(shop.broadcast("MyApp.PubSub", "orders:new", 1)).rejects.toMatchObject({
+    code: "BROADCAST_REFUSED",
+  });
+  await expect(shop.subscribe("Other.PubSub", "orders:new").ready()).rejects.toThrow(
+    "does not forward Other.PubSub",
+  );
+});
+
+it("a frozen subscriber does not hold up Elixir's broadcasts, and gets a gap", async () => {
+  await web.bridge();
+  const started = await program();
+  started.signal("SIGSTOP");
+  // These are 200 MB, so the loop ends only if the bridge keeps reading.
+  await web.elixir(`body = :binary.copy("x", 100_000)
+    for _ <- 1..2000, do: Phoenix.PubSub.broadcast(MyApp.PubSub, "orders:other", body); :ok`);
+  started.signal("SIGCONT");
+  await expect.poll(() => started.output).toContain("reload the orders");
+  await broadcast('"afterwards"');
+  await expect.poll(() => started.output).toContain("afterwards");
+});
+
+it("a loop that falls behind gets a gap instead of an error", async () => {
+  await web.bridge();
+  await using shop = await connect();
+  const seen: unknown[] = [];
+  const orders = shop.subscribe("MyApp.PubSub", "orders:new", {
+    maxWaiting: 2,
+    onGap: () => seen.push("gap"),
+  });
+  await orders.ready();
+  await web.elixir('for n <- 1..5, do: Phoenix.PubSub.broadcast(MyApp.PubSub, "orders:new", n); :ok');
+  await expect.poll(() => shop.status().gaps).toBe(1);
+  await shop.server("MyApp.Carts").call("count");
+  void (async () => {
+    for await (const order of orders) seen.push(order);
+  })();
+  await expect.poll(() => seen).toEqual([1, 2, "gap"]);
+});
+
+it("a subscriber gets a gap when the bridge loses an Elixir node", async () => {
+  await web.bridge();
+  const started = await program();
+  await web.elixir('Node.disconnect(:"to_web@127.0.0.1")');
+  await expect.poll(() => started.output).toContain("reload the orders");
+  await broadcast('"afterwards"');
+  await expect.poll(() => started.output).toContain("afterwards");
+});
+
+it("behind a pool, calls move away from a bridge that drains, and a subscription outlives one that crashes", async () => {
+  const [a, b] = [await web.bridge("a"), await web.bridge("b"), await web.bridge("c")];
+  await using shop = await connect(["a", "b", "c"].map((name) => `to_shop_${name}@127.0.0.1`));
+  await expect.poll(() => shop.status().nodes.every(({ isConnected }) => isConnected)).toBe(true);
+  const seen: unknown[] = [];
+  const orders = shop.subscribe("MyApp.PubSub", "orders:new", { onGap: () => seen.push("gap") });
+  await orders.ready();
+  void (async () => {
+    for await (const order of orders) seen.push(order);
+  })();
+  await broadcast("1");
+  await expect.poll(() => seen).toContain(1);
+
+  let isRunning = true;
+  const carts = shop.server("MyApp.Carts", { timeoutMs: 60_000 });
+  const callers = Array.from({ length: 4 }, async () => {
+    while (isRunning) await carts.call("slow", 1);
+  });
+  a.signal("SIGTERM");
+  expect(await a.ended).toBe(0);
+  isRunning = false;
+  await Promise.all(callers);
+
+  await expect.poll(() => seen).toContain("gap");
+  seen.length = 0;
+  await b.kill();
+  await expect.poll(() => seen).toContain("gap");
+  await broadcast("2");
+  await expect.poll(() => seen).toContain(2);
+  expect(await shop.call("MyApp.Web", "greet", ["ada"])).toBe("ADA");
+});

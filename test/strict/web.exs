@@ -1,0 +1,24 @@
+# The Elixir side of docs/web-servers.md and docs/runtimes.md.
+Code.eval_file("../groups/elixir/pubsub.exs", __DIR__)
+Code.compile_file("../../deploy/elixir/isthmus_worker.ex", __DIR__)
+
+defmodule MyApp.Web do
+  def order(id), do: inspect(id)
+  def search(options), do: inspect(options)
+  def greet(name), do: String.upcase(name)
+end
+
+defmodule MyApp.Carts do
+  use GenServer
+
+  def init(_), do: Phoenix.PubSub.subscribe(MyApp.PubSub, "visits:home") && {:ok, []}
+  def handle_call(:count, _from, visits), do: {:reply, length(visits), visits}
+  def handle_call({:slow, n}, _from, visits), do: Process.sleep(2) && {:reply, n, visits}
+  def handle_info(visit, visits), do: {:noreply, [visit | visits]}
+end
+
+Phoenix.PubSub.start(MyApp.PubSub, 2)
+{:ok, _} = GenServer.start(MyApp.Carts, [], name: MyApp.Carts)
+{:ok, _} = Supervisor.start_link([Isthmus.Worker], strategy: :one_for_one)
+IO.puts("ready")
+Process.sleep(:infinity)
