@@ -22,11 +22,12 @@ export interface RouteDenial {
 /**
  * Finds the routes on which the rules deny some kind of message, regardless of the sending and receiving
  * nodes.
+ * @param plan the compiled `config`, if `checkOptionsAsync` has already compiled it
  */
 export function deniedRoutes<Route extends AnyRouteOptions>(
   config: Explained<Route>,
+  plan: Plan = compilePlan(config as Explained<AnyRouteOptions> as AnyBridgeOptions),
 ): ReadonlyMap<Route, RouteDenial> {
-  const plan = compilePlan(config as Explained<AnyRouteOptions> as AnyBridgeOptions);
   const denied = new Map<Route, RouteDenial>();
   for (const route of config.routes) {
     const denial = routeDenial(plan, route);

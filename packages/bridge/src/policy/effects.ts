@@ -2,7 +2,9 @@
  * Warns about `allow` rules and function routes that give more access than they seem to. No list of dangerous functions can be complete, so every
  * function that ships with OTP or Elixir gets a warning unless it is known to be harmless.
  */
+
 import { registeredName, writtenName } from "@isthmus/wire";
+import type { WarningName } from "@isthmus/wire/internal";
 import { type FunctionPattern, validFunctionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
 import { shippedWith } from "./standard-modules.ts";
@@ -12,11 +14,11 @@ export type ReportEffect = (
   key: keyof PolicyRule,
   at: number | undefined,
   effect: string,
-  name: string,
+  name: WarningName,
 ) => void;
 
 /** What each operation lets the sender do. In a warning, the receiving cluster's name follows the phrase. */
-const OPERATION_EFFECTS: Readonly<Record<string, string>> = {
+const OPERATION_EFFECTS = {
   exit: "kill processes in",
   spawn: "run any code in",
   io: "run any code in",
@@ -127,16 +129,12 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
   const who = rule.from?.join(" and ") ?? "every cluster";
   const where = rule.to?.join(" and ") ?? "every other cluster";
   operations.forEach((operation, at) => {
-    const effect = OPERATION_EFFECTS[operation];
+    const name = operation as keyof typeof OPERATION_EFFECTS;
+    const effect: string | undefined = OPERATION_EFFECTS[name];
     // An `rpc` rule allows only the functions that it lists, so even `spawn` needs no warning there.
     if (effect === undefined || rule.rpc !== undefined) return;
     const which = pid === true ? ", using any pid that it receives" : "";
-    report(
-      "operations",
-      at,
-      `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`,
-      operation,
-    );
+    report("operations", at, `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`, name);
   });
   rpc.forEach((text, at) => {
     const effect = functionEffect(text, who, where);

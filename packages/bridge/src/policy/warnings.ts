@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { warnAboutBoundary } from "../plan/check-boundary.ts";
 import { findErrors } from "../plan/check-options.ts";
-import { compilePlan } from "../plan/plan.ts";
+import { compilePlan, type Plan } from "../plan/plan.ts";
 import type { AnyCheckedOptions, OptionProblem, Warn } from "../plan/problems.ts";
 import { warnAboutSetup } from "../plan/setup-warnings.ts";
 import { findEffects } from "./effects.ts";
@@ -24,14 +24,16 @@ export function checkOptions(options: AnyCheckedOptions): OptionProblem[] {
 /**
  * Like {@link checkOptions}, but yields to the event loop, so that a running bridge keeps forwarding while a reload is checked.
  * @param onStep called for each small piece of work. It can end the check by throwing.
+ * @param onPlan receives the compiled options, which {@link deniedRoutes} would otherwise compile again
  */
 export async function checkOptionsAsync(
   options: AnyCheckedOptions,
   onStep?: () => void,
+  onPlan?: (plan: Plan) => void,
 ): Promise<OptionProblem[]> {
   const problems: OptionProblem[] = [];
   let sliceStart = performance.now();
-  for (const _ of checkInSteps(options, problems, onStep)) {
+  for (const _ of checkInSteps(options, problems, onStep, onPlan)) {
     onStep?.();
     if (performance.now() - sliceStart < SLICE_MS) continue;
     await setImmediate();
@@ -44,6 +46,7 @@ function* checkInSteps(
   options: AnyCheckedOptions,
   problems: OptionProblem[],
   onStep?: () => void,
+  onPlan?: (plan: Plan) => void,
 ): Generator<void> {
   for (const error of findErrors(options, onStep)) problems.push(error);
   if (problems.length > 0) return;
@@ -53,6 +56,7 @@ function* checkInSteps(
     problems.push({ path, message, severity: "warning", name });
   };
   const plan = compilePlan(options, onStep);
+  onPlan?.(plan);
   yield;
   warnAboutSetup(options, warn);
   warnAboutBoundary(options, warn);
