@@ -7,8 +7,8 @@ import { mirrorName } from "../mirror/mirror-names.ts";
 import { CLUSTER_END, LOOPBACK_NAMES, VERSION_REQUESTS } from "../plan/people.ts";
 import { readTuple } from "../router/read-tuple.ts";
 import type { Router } from "../router/router.ts";
-import type { Bridge } from "../runtime/bridge.ts";
-import { elementsOf, stringOf } from "./record-terms.ts";
+import { elementsOf, stringOf } from "../sites/record-terms.ts";
+import type { Bridge } from "./bridge.ts";
 
 const IO_REQUEST = atom("io_request");
 const SETOPTS = atom("setopts");
