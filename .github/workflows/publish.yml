@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.4.0 builds, signs and publishes that version: the packages on npm, the image in GitHub's container registry,
+# Pushing a tag such as v0.5.0 builds, signs and publishes that version: the packages on npm, the image in GitHub's container registry,
 # and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of each package.
 # CONTRIBUTING.md explains how to set that up. After a failure, the job can be run again.
 name: publish

@@ -11,7 +11,7 @@ it.each(
     text!,
   ]),
 )("docs/architecture.md lists the folders of %s", (folder, text) => {
-  const listed = [...text.matchAll(/^\| `([^`]+)\/`/gm)].map(([, name]) => name);
+  const listed = [...text.matchAll(/(?<=^\| [^|]*)`([^`]+)\/`/gm)].map(([, name]) => name);
   const folders = readdirSync(root + folder, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   expect(listed.toSorted()).toEqual(folders.map(({ name }) => name).sort());
   for (const [, file] of text.matchAll(/`(\w+\.ts)`/g))
