@@ -21,6 +21,7 @@ eachArena(oldAndNew(options), (arena) => {
     );
     expect(await arena().refuses(() => call("app_repo", "hello"))).toBe("noproc");
     expect(await call("app_orders", "{add, 1, 2}")).toBe("answered");
+    expect(await call("app_repo", "count_children")).toBe("answered");
     expect(await call("app_exact", "count_children")).toBe("answered");
     expect(await target("is_pid(whereis(app_repo))")).toBe("true");
   });
