@@ -26,8 +26,8 @@ export function explained(
     const subject = request.kind === "function" ? "The arguments were" : "The request was";
     const advice = /function.clause/i.test(message) ? adviceFor(request) : "";
     message += ` ${subject} ${elixirText(request.sent, showsValues)}.${advice}`;
-    if (isBehindBridge) message += adviceAboutBridge(context?.["reason"]);
   }
+  if (isBehindBridge) message += adviceAboutBridge(context?.["reason"]);
   return new IsthmusError(code, message, { cause, context });
 }
 
