@@ -9,7 +9,7 @@ const OTP_MODULES = wordsOf([
   "argparse array atomics auth base64 binary c calendar code code_server compile core_lib core_lint",
   "core_parse core_pp core_scan counters cover cprof cpu_sup crashdump crashdump_viewer crypto crypto_ec_curves",
   "data_publisher debugger dict digraph digraph_utils disksup dist_ac dist_util dyntrace eldap epp",
-  "epp_dodger eprof erlang erlsrv erpc error_handler error_logger error_logger_file_h error_logger_tty_h",
+  "epp_dodger eprof erl2html2 erlang erlsrv erpc error_handler error_logger error_logger_file_h error_logger_tty_h",
   "escript ets eval_bits file file_io_server file_server file_sorter filelib filename format_lib_supp fprof",
   "gb_sets gb_trees gen gen_event gen_fsm gen_sctp gen_server gen_statem gen_tcp gen_tcp_socket gen_udp",
   "gen_udp_socket gl global global_group global_search glu graph group group_history heart http_chunk",
@@ -27,8 +27,8 @@ const OTP_MODULES = wordsOf([
   "seq_trace sets shell shell_default shell_docs shell_docs_markdown slave socket socket_registry sofs",
   "standard_error string supervisor supervisor_bridge sys sys_core_alias sys_core_bsm sys_core_fold",
   "sys_core_fold_lists sys_core_inline sys_core_prepare sys_coverage sys_messages sys_pre_attributes",
-  "system_information tags timer tprof trace ttb ttb_et ttb_autostart unicode unicode_util uri_string user user_drv",
-  "user_sup v3_core v3_kernel v3_kernel_pp versions win32reg wrap_log_reader yecc yeccparser yeccscan zip",
+  "system_information tags timer tprof trace ttb ttb_et ttb_autostart unicode unicode_util unix_telnet uri_string user",
+  "user_drv user_sup v3_core v3_kernel v3_kernel_pp versions win32reg wrap_log_reader yecc yeccparser yeccscan zip",
   "zlib zstd",
 ]);
 
