@@ -41,12 +41,14 @@ describe("the members of an exported group", () => {
     const { a, b } = await twoClusters();
     const bridge = await clusters.bridge(["a", "b"], { groups: [ORDERS] });
     await member(b, "one", "orders");
-    for (const beam of [a, b, b, a]) {
+    for (const [round, beam] of [a, b, b, a].entries()) {
       await expect.poll(() => size(a, "orders"), SOON).toBe(1);
       const seen = await a.eval("pg:get_members(pg, orders)");
       await a.eval(
-        "Self = self(), spawn(fun() -> M = monitor(process, hd(pg:get_members(pg, orders))), Self ! on, receive {'DOWN', M, _, _, R} -> Self ! R end end), receive on -> ok end",
+        "Self = self(), spawn(fun() -> [One] = pg:get_members(pg, orders), M = monitor(process, One), One ! on, receive {'DOWN', M, _, _, R} -> Self ! R end end)",
       );
+      // A monitor that is still on its way would be made over the next connection.
+      expect(await b.eval(`length(isthmus_probe:collected(one, ${round + 1}, 30000))`)).toBe(`${round + 1}`);
       await beam.eval("erlang:disconnect_node('bridge@127.0.0.1')");
       expect(await a.eval("receive noconnection -> ok after 10000 -> nothing end")).toBe("ok");
       await expect

@@ -71,7 +71,8 @@ describe("a trunk over WebSocket", () => {
     await quick.caughtUp(north.ledger);
     expect(south.ledger.received).toBe(0);
     const held = south.link.status().incomingBytes;
-    expect(held).toBeGreaterThan(1024 * 1024 - 64 * 1024);
+    // The sender may use less than the window, but never less than two frames.
+    expect(held).toBeGreaterThan(64 * 1024);
     expect(held).toBeLessThanOrEqual(1024 * 1024 + 64 * 1024);
     // 100 MB went past it
     expect(process.memoryUsage().rss - before).toBeLessThan(100 * 1024 * 1024);

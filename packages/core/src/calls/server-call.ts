@@ -8,6 +8,7 @@ import type { WatchedCall } from "../process/relations.ts";
 const NOT_STARTED = atom("not_started");
 /** The reasons with which a server refuses a call. They tell the caller that it is safe to try another server. */
 export const OVERLOADED = tuple(NOT_STARTED, atom("overloaded"));
+/** Like {@link OVERLOADED}, for a server that is shutting down. */
 export const STOPPING = tuple(NOT_STARTED, SHUTDOWN);
 const STOPPED = new ExitReason(STOPPING);
 
@@ -41,6 +42,7 @@ export class OpenRequest {
     return this.#controller.signal;
   }
 
+  /** Aborts `signal`, because nobody waits for the result any more. */
   abandon(): void {
     if (this.isFinished) return;
     this.abandonedAt ??= performance.now();

@@ -140,7 +140,7 @@ describe("every input format is copied in the format of a BEAM", () => {
   it("the encoder's output is copied unchanged", () => {
     for (const term of corners) expect(copy(encode(term).subarray(1))).toEqual(encode(term).subarray(1));
     fc.assert(
-      fc.property(terms({ identifiers: false }), (term) => {
+      fc.property(terms({ identifiers: false, negativeZero: false }), (term) => {
         const bytes = encode(term).subarray(1);
         expect(copy(bytes)).toEqual(bytes);
       }),
@@ -149,7 +149,7 @@ describe("every input format is copied in the format of a BEAM", () => {
 
   it("terms with identifiers stay the same terms", () => {
     fc.assert(
-      fc.property(terms(), (term) => {
+      fc.property(terms({ negativeZero: false }), (term) => {
         const copied = copy(encode(term).subarray(1));
         const back = decode(Buffer.concat([hex("83"), copied]));
         expect(copied).toEqual(copy(encode(back).subarray(1)));

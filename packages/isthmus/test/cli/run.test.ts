@@ -84,10 +84,10 @@ describe("isthmus run", () => {
     await printed("shutting down");
     child.kill("SIGTERM");
     const { status, stdout } = await ended;
-    expect(entries(stdout).at(-1)).toMatchObject({
-      level: "warn",
-      msg: "shutdown forced",
-    });
+    // An earlier line that is still being written can come after this one.
+    expect(entries(stdout)).toContainEqual(
+      expect.objectContaining({ level: "warn", msg: "shutdown forced" }),
+    );
     expect(status).toBe(1);
   });
 
