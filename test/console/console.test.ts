@@ -1,12 +1,9 @@
-// The console in a real browser. With ISTHMUS_SCREENSHOT=1 it makes the picture of docs/operations.md again.
-import { writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+// The console in a real browser.
 import { atom, tuple } from "@isthmus/etf";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startLiveBridge } from "./live-bridge.ts";
 
-const docs = fileURLToPath(new URL("../../docs/", import.meta.url));
 const PHONE = { width: 375, height: 812 };
 
 let browser: Browser;
@@ -39,12 +36,6 @@ async function open(options: BrowserContextOptions): Promise<{ page: Page; compl
   return { page, complaints };
 }
 
-async function photograph(page: Page, name: string): Promise<void> {
-  const picture = await page.screenshot();
-  expect(picture.length).toBeLessThan(150_000);
-  if (process.env["ISTHMUS_SCREENSHOT"] !== undefined) writeFileSync(`${docs}${name}.png`, picture);
-}
-
 it("shows what crosses and what is denied, with the rule that would allow it", async () => {
   const { clusters } = live;
   const refunds = { name: "refunds", node: clusters.bridgeNode };
@@ -69,7 +60,6 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   await expect
     .poll(async () => (await orders.locator("polyline").getAttribute("points"))!.split(" ").length)
     .toBeGreaterThan(8);
-  await photograph(page, "console");
 
   await denied.getByRole("button").click();
   expect(await denied.getByRole("button").textContent()).toBe("Copied");
