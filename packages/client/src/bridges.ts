@@ -104,7 +104,7 @@ export class Bridges {
     if (answer !== true)
       throw clientError(
         "BROADCAST_REFUSED",
-        `The bridge ${node} does not forward this topic. Add it to the topics of the PubSub's entry.`,
+        `The bridge ${node} does not forward this topic. Add it to the topics of the PubSub's entry, and make sure that its dispatchers include Phoenix.PubSub.`,
       );
     this.#node.send(
       { name: group, node },

@@ -8,7 +8,7 @@ import {
   type Tuple,
   tuple,
 } from "@isthmus/etf";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { phoenixPubSub } from "../../src/index.ts";
 import { BRIDGE, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
@@ -99,3 +99,26 @@ it.each(["strict", "log", "standard"] as const)(
     expect(connection?.closeReason).toBeUndefined();
   },
 );
+
+it("a caller cannot make a process of the receiving cluster its function's group leader", async () => {
+  await using two = await startTwoClusters({
+    boundary: "strict",
+    routes: [ROUTE, { ...ROUTE, name: undefined, function: "api:leader/0" } as never],
+    policy: [{ action: "allow", from: ["billing"], to: ["shop"], pid: true, operations: ["io", "reply"] }],
+  });
+  two.billing1.processes.expose({ "api:leader/0": () => 0 });
+  const hidden = two.billing1.spawn().pid;
+  const leaders = [await two.give(hidden), two.shop1.spawn().pid];
+  const { signals } = two.clusters.bridge.node("billing").connection(atom(two.billing1.name))!;
+  const spawned = vi.spyOn(signals, "spawnRequest");
+  for (const leader of leaders) {
+    vi.spyOn(two.shop1.processes, "groupLeader", "get").mockReturnValue(leader);
+    await two.shop1.processes.erpc.call(BRIDGE, "api", "leader", []);
+  }
+  const { creation } = two.clusters.bridge.node("billing");
+  expect(
+    spawned.mock.calls.map(([, , leader]) =>
+      leader.node.text !== BRIDGE ? "billing" : leader.creation === creation ? "bridge" : "shop",
+    ),
+  ).toEqual(["bridge", "shop"]);
+});
