@@ -3,6 +3,9 @@
 -module(isthmus_bench).
 -export([sink/0, source/0, relay/0]).
 
+-define(PUBSUB, 'Elixir.Phoenix.PubSub').
+-define(ADAPTER, 'Elixir.Bench.Adapter').
+
 %% Runs `Do` for each line of input and prints its result. An error or the end of the input ends the node, so none is left behind.
 start(Ready, Do) ->
     spawn(fun() ->
@@ -26,7 +29,12 @@ sink() ->
     {ok, _} = pg:start(pg),
     More = [service(I) || [Count] <- [init:get_plain_arguments()], I <- lists:seq(0, list_to_integer(Count) - 1)],
     [register(Name, spawn_opt(fun() -> serve(0) end, [{message_queue_data, off_heap}])) || Name <- [bench | More]],
+    {ok, _} = pg:start(?PUBSUB),
+    ok = pg:join(?PUBSUB, ?ADAPTER, spawn(fun dispatch/0)),
     start(ready, fun members/1).
+
+%% Stands in for the worker of a Phoenix.PubSub whose only subscriber is `bench`.
+dispatch() -> receive {forward_to_local, _, Payload, _} -> bench ! Payload end, dispatch().
 
 service(I) -> list_to_atom("service" ++ integer_to_list(I)).
 
@@ -113,6 +121,7 @@ from_socket(Socket) ->
 %% Reads commands of the form "KIND NODES MILLISECONDS ARGUMENT...", and prints [Count, Microseconds, Median, Percentile99].
 source() ->
     {ok, _} = pg:start(pg),
+    {ok, _} = pg:start(?PUBSUB),
     start(ready, fun([Kind, Way, Ms | Arguments]) ->
         Measure = fun() ->
             exit({done, measure(Kind, string:lexemes(Way, ","), list_to_integer(Ms) * 1000, [list_to_integer(One) || One <- Arguments])})
@@ -135,6 +144,10 @@ measure("call", [Node], Us, [Callers | Size]) ->
     Caller = fun() -> exit({done, calls(To, Term, Start, Start + Us, [])}) end,
     Refs = [element(2, spawn_monitor(Caller)) || _ <- lists:seq(1, Callers)],
     figures(Start, lists:append([receive {'DOWN', Ref, _, _, {done, Times}} -> Times end || Ref <- Refs]));
+measure("broadcasts", [Node], Us, Size) ->
+    [Worker] = [Pid || Pid <- pg:get_members(?PUBSUB, ?ADAPTER), node(Pid) =:= list_to_atom(Node)],
+    Send = fun(_, Payload) -> Worker ! {forward_to_local, <<"orders:new">>, Payload, ?PUBSUB} end,
+    stream(Send, self(), Us, [bench], {term(Size)});
 measure(Kind, Way, Us, Arguments) ->
     {Send, Me} = way(Way),
     measure(Kind, Send, Me, Us, Arguments).

@@ -202,9 +202,8 @@ export async function turns(subjects, run) {
   return found;
 }
 
-/** A table with a column for each subject. With two checkouts the last column divides the second by the first. */
-export async function compare(source, subjects, rows) {
-  const isRatio = options.checkout?.length === 2;
+/** A table with a column for each subject. With `isRatio`, the last column divides the second by the first. */
+export async function compare(source, subjects, rows, isRatio = options.checkout?.length === 2) {
   const lines = [];
   for (const { way } of subjects) await source.ask(`up ${way} 0`);
   for (const { id, title, command, figures, without = [] } of rows) {
