@@ -121,6 +121,21 @@ describe("spawn", () => {
   });
 });
 
+it("a function counts against max_relations until it ends, even if its caller has given up", async () => {
+  await using two = await start({ rpc: ["orders:wait/0"], operations: ["spawn"] });
+  let finish: () => void;
+  const finished = new Promise<number>((resolve) => (finish = () => resolve(0)));
+  two.billing1.processes.expose({ "orders:wait/0": () => finished });
+  const caller = two.shop1.spawn();
+  const options = { as: caller, monitor: true };
+  const { monitor } = await two.shop1.processes.spawnOn(BRIDGE, "orders", "wait", [], options);
+  caller.demonitor(monitor!);
+  await two.read();
+  expect(two.relations).toBe(1);
+  finish();
+  await expect.poll(() => two.relations).toBe(0);
+});
+
 it("a call of rex whose caller gives up while the node connects leaves no monitor", async () => {
   await using two = await start();
   const rex = { name: "rex", node: BRIDGE };

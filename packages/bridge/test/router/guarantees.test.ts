@@ -237,6 +237,9 @@ describe("the DOWN for a refused monitor", () => {
       .poll(() => seen)
       .toEqual(["system_limit after 0", "noconnection after 1", "noconnection after 1"]);
     expect(relations.total).toBe(0);
+    const shop = two.clusters.bridge.status().clusters.find(({ id }) => id === "shop")!;
+    expect(shop.overLimit).toEqual({ RELATION_LIMIT: 1 });
+    expect(two.clusters.denied).toMatchObject([{ operation: "monitor" }]);
   });
 });
 
