@@ -217,7 +217,7 @@ describe("the DOWN for a refused monitor", () => {
     expect(await near.receive()).toBe(atom("earlier"));
   });
 
-  it("waits for the last messages of a node that has gone, as long as max_relations allows", async () => {
+  it("waits for the last messages of a node that has gone, even in a full queue, as long as max_relations allows", async () => {
     // One node may have a quarter of the relations.
     await using two = await startTwoClusters({ limits: { maxRelations: 12 } });
     const { near, far, farHere, nearThere } = await pair(two);
@@ -225,6 +225,7 @@ describe("the DOWN for a refused monitor", () => {
     far.send(nearThere, atom("last"));
     await expect.poll(() => two.clusters.bridge.router("billing").pendingBytes).toBeGreaterThan(0);
     await two.billing1.close();
+    vi.spyOn(two.clusters.bridge.router("billing").limits.waiting, "accepts").mockReturnValue(false);
     const { relations } = two.clusters.bridge.router("shop").limits;
     const seen: string[] = [];
     const onDown = ({ reason }: Down) => void seen.push(`${reason.text} after ${near.mailboxSize}`);

@@ -16,6 +16,12 @@ const SCENARIOS = {
   // The `:flush` example, when the monitor is refused and another node answers the call.
   "balanced: server sends, waits; caller monitors name, is refused; caller casts, is refused; caller calls":
     "caller's monitor ends: system_limit; caller's call ends: answered; caller gets a message",
+  // The caller stays with its node until the DOWN has been sent. Another node's answer would hide that the cast was lost.
+  "balanced: caller calls; server sends, waits; caller monitors name, waits; caller casts; server's node halts; newest goes on; caller calls":
+    "caller's call ends: answered; caller's call ends: noconnection; caller gets a message; caller's monitor ends: noconnection",
+  // The DOWN for a name waits for the messages of every process on that node, and the server's later message must not overtake it.
+  "caller monitors name; bystander sends, waits; caller casts, is refused; server sends":
+    "caller gets a message; caller's monitor ends: system_limit; caller gets a message",
   // A drop breaks the receiver's link too.
   "server links; caller sends to pid, is refused; caller sends to pid":
     "server's link ends: system_limit; server gets a message",
