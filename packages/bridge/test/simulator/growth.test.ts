@@ -9,7 +9,8 @@ it.concurrent.each(["routes", "mirrors", "visible", "sites", "pool"])(
     const hours = Number(process.env["ISTHMUS_SIMULATED_HOURS"] ?? (kind === "visible" ? 1 : 1 / 6));
     const output = await simulate(1, "--growth", kind, "--hours", hours);
     const [, bytes] =
-      /^The heap grew by (-?\d+) bytes.\n1 histories, \d+ signals, 0 with a violation\n$/.exec(output) ?? [];
+      /^The heap grew by (-?\d+) bytes .*\n1 histories, \d+ signals, 0 with a violation\n$/.exec(output) ??
+      [];
     expect(Number(bytes), output).toBeLessThan(hours > 1 ? 1_000_000 : 200_000);
   },
 );

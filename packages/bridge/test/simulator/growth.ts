@@ -1,7 +1,9 @@
 // Runs one kind of configuration for a long simulated time, and measures how much the heap grows. The nodes stay connected, and a few
 // calls cross every ten minutes. Anything that a timer or a call leaves behind adds up.
-import { getHeapCodeStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { writeHeapSnapshot } from "node:v8";
 import { demandRecovery } from "./recovery.ts";
 import { runFor } from "./time.ts";
 import { Topology } from "./topology.ts";
@@ -32,14 +34,34 @@ export function worldOf(kind: string): World {
   return Object.assign(new World(topology), { oversizedShare: 0 });
 }
 
-/** @returns by how many bytes the heap has grown in `hours`, after as many rounds again to warm up, or six at most */
-export async function measureGrowth(world: World, hours: number): Promise<number> {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc");
+/**
+ * The bytes that each kind of object takes on the heap. The engine keeps compiling for days, so its code and its own
+ * records of that code are left out.
+ */
+function sizesByKind(): Map<string, number> {
+  const folder = mkdtempSync(join(tmpdir(), "growth-"));
+  const { snapshot, nodes, strings } = JSON.parse(
+    readFileSync(writeHeapSnapshot(join(folder, "heap")), "utf8"),
+  );
+  rmSync(folder, { recursive: true });
+  const { node_fields: fields, node_types: types } = snapshot.meta;
+  const [typeAt, nameAt, sizeAt] = ["type", "name", "self_size"].map((field) => fields.indexOf(field));
+  const sizes = new Map<string, number>();
+  for (let at = 0; at < nodes.length; at += fields.length) {
+    const [type, name] = [types[0][nodes[at + typeAt]], strings[nodes[at + nameAt]]];
+    if (type === "code" || name === "system / WeakArrayList") continue;
+    const kind = type === "object" ? name : type;
+    sizes.set(kind, (sizes.get(kind) ?? 0) + nodes[at + sizeAt]);
+  }
+  return sizes;
+}
+
+/** Says how much the heap has grown in `hours`, after as many rounds again to warm up, or six at most. */
+export async function measureGrowth(world: World, hours: number): Promise<string> {
   const { history, workers } = world;
   await world.start();
   const servers = workers.length;
-  const heapAfter = async (rounds: number): Promise<number> => {
+  const heapAfter = async (rounds: number): Promise<Map<string, number>> => {
     for (let i = 0; i < rounds && history.violations.length === 0; i++) {
       await demandRecovery(world);
       await runFor(ROUND_MS);
@@ -49,14 +71,14 @@ export async function measureGrowth(world: World, hours: number): Promise<number
       for (const list of [history.sent, history.relations, history.broadcasts, history.trace])
         list.length = 0;
     }
-    // A collection that was already under way keeps whatever was allocated since it began.
-    for (let i = 0; i < 3; i++) collect();
-    const { used_heap_size: used } = getHeapStatistics();
-    // The engine keeps compiling for a long time, which is not a leak.
-    const { code_and_metadata_size: code, bytecode_and_metadata_size: bytecode } = getHeapCodeStatistics();
-    return used - code - bytecode;
+    return sizesByKind();
   };
   const rounds = Math.ceil((hours * 3_600_000) / ROUND_MS);
   const before = await heapAfter(Math.min(rounds, 6));
-  return (await heapAfter(rounds)) - before;
+  const grown = Array.from(await heapAfter(rounds), ([kind, bytes]) => ({
+    kind,
+    bytes: bytes - (before.get(kind) ?? 0),
+  })).sort((one, other) => other.bytes - one.bytes);
+  const most = grown.slice(0, 3).map(({ kind, bytes }) => `${kind} ${bytes}`);
+  return `The heap grew by ${grown.reduce((sum, { bytes }) => sum + bytes, 0)} bytes (${most.join(", ")}).`;
 }

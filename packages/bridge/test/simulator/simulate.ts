@@ -12,11 +12,8 @@ export const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 
 /** Runs the simulator in a process of its own. @returns its output */
 export function simulate(...args: (string | number)[]): Promise<string> {
-  // With background threads, the heap's size depends on how far the compiler and the collector have come. That varies by
-  // hundreds of kilobytes on a busy machine.
-  const flags = args.includes("--growth") ? ["--single-threaded"] : [];
   return new Promise((resolve) =>
-    execFile(process.execPath, [...flags, program, ...args.map(String)], (_error, stdout, stderr) =>
+    execFile(process.execPath, [program, ...args.map(String)], (_error, stdout, stderr) =>
       resolve(stdout + stderr),
     ),
   );
