@@ -147,3 +147,12 @@ it("behind a pool, calls move away from a bridge that drains, and a subscription
   await expect.poll(() => seen).toContain(2);
   expect(await shop.call("MyApp.Web", "greet", ["ada"])).toBe("ADA");
 });
+
+it("a client cannot take the name of another one that is running", async () => {
+  await web.bridge();
+  await using first = await connect();
+  const second = web.nodes.connect(BRIDGE, { name: first.status().name, cookie: WEB_COOKIE, logger: quiet });
+  await expect(second).rejects.toMatchObject({ code: "NODE_NAME_TAKEN" });
+  expect(await first.call("MyApp.Web", "greet", ["still here"])).toBe("STILL HERE");
+  expect(first.status().lostConnections).toBe(0);
+});
