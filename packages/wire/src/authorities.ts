@@ -3,7 +3,9 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import tls, { type SecureContext, type SecureContextOptions } from "node:tls";
+import type { SecureContext, SecureContextOptions } from "node:tls";
+// A default import would be undefined under Jest, which compiles this file to CommonJS.
+import * as tls from "node:tls";
 
 /** Where Debian, Red Hat, SUSE, Alpine and the BSDs keep their bundle. */
 const BUNDLES = [
