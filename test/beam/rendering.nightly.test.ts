@@ -6,13 +6,16 @@ import { fromManual, write } from "../releases/machines.ts";
 import { requireOtp } from "../support/peers.ts";
 import { REPOSITORY, root, scratch, shell } from "./tools.ts";
 
+const NETWORK_SETTINGS = /^(npm_config_(registry|cafile)|NODE_EXTRA_CA_CERTS|(https?|no)_proxy)$/i;
 const block = (start) => fromManual("docs/rendering.md", start);
 
 it("the rendering guide leads from mix new to a passing test and a release", {
   timeout: 600_000,
 }, async () => {
   const home = scratch();
-  const npm = { npm_config_userconfig: join(homedir(), ".npmrc") };
+  // npm needs this machine's settings for its registry, although the guide runs in a new home folder.
+  const settings = Object.entries(process.env).filter(([name]) => NETWORK_SETTINGS.test(name));
+  const npm = { npm_config_userconfig: join(homedir(), ".npmrc"), ...Object.fromEntries(settings) };
   const run = (script) => shell(requireOtp(27), home, script, npm);
   write(join(home, "dependency"), block("# mix.exs"));
   write(join(home, "child"), block("# lib/shop/application.ex"));
