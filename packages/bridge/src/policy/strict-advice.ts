@@ -55,7 +55,7 @@ export function explainStrictDenial(denial: StrictDenial, receiver: Receiver): s
       );
     case "size":
       return denies(
-        `a message with more than ${MAX_STRICT_TERMS} terms or ${MAX_STRICT_DEPTH} levels`,
+        `a message with more than ${MAX_STRICT_TERMS} terms, or with a struct and more than ${MAX_STRICT_DEPTH} levels`,
         "Send the data in parts, or as a binary.",
       );
     case "pubsub":

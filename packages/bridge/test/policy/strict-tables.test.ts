@@ -73,13 +73,14 @@ describe("the form of a message", () => {
     ["[alias|ref]", { ref: REF, alias: REF }],
     ["[[alias|alias_ref]|ref]", { ref: REF, alias: ALIAS }],
   ] as const;
-  const NOT_TAGS = "a|pid|{ref}|{ref, 1}|{pid, a}|{ref, a, b}|[alias]|[alias, ref]|[[alias], ref]"
-    .split("|")
-    .concat(
-      "[other|ref] [alias|pid] [alias|a] [alias,a|ref] [[other|ref]|ref] [[alias|ref]|a] [[alias|a]|ref]".split(
-        " ",
-      ),
-    );
+  const NOT_TAGS =
+    "a|pid|{ref}|{ref, 1}|{pid, a}|{ref, a, b}|[alias]|[alias, ref]|[[alias], ref]|#{alias => ref}"
+      .split("|")
+      .concat(
+        "[other|ref] [alias|pid] [alias|a] [alias,a|ref] [[other|ref]|ref] [[alias|ref]|a] [[alias|a]|ref]".split(
+          " ",
+        ),
+      );
 
   it.each(TAGS)("has the tag %s in a call and in its answer", (text, tag) => {
     expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`), false)).toEqual(request(CALL, tag));
@@ -97,6 +98,7 @@ describe("the form of a message", () => {
     ...["a", "ref", "[ref, a]", "{}", "{a, b}", "{a, from, b}", "{ref}", "{ref, a, b}", "{1, from, a}"].map(
       (text) => [text, PLAIN],
     ),
+    ["'$gen_call'", PLAIN],
     ["{system, from, a}", request(SYSTEM)],
     ["{system, a, b}", UNRECOGNIZED],
     ["{system, from}", PLAIN],
@@ -229,11 +231,12 @@ describe("a request", () => {
     ["tuples", (inner: Term) => tuple(inner)],
     ["the values of maps", (inner: Term) => new TermMap([[1, inner]])],
     ["the keys of maps", (inner: Term) => new TermMap([[inner, 1]])],
-  ])("may be nested only so deeply in %s", (_, wrap) => {
-    const atDepth = (depth: number) =>
-      judge("{'$gen_cast', deep}", [CASTS], {}, { deep: nested(depth, wrap) });
-    expect(atDepth(MAX_STRICT_DEPTH - 1)).toBeUndefined();
-    expect(atDepth(MAX_STRICT_DEPTH)).toEqual(denied("size"));
+  ])("may be nested only so deeply in %s, if it has a struct", (_, wrap) => {
+    const atDepth = (depth: number, beside = struct("Decimal")) =>
+      judge(`{'$gen_cast', {deep, ${beside}}}`, [CASTS], {}, { deep: nested(depth, wrap) });
+    expect(atDepth(MAX_STRICT_DEPTH - 2)).toBeUndefined();
+    expect(atDepth(MAX_STRICT_DEPTH - 1)).toEqual(denied("size"));
+    expect(atDepth(MAX_STRICT_DEPTH, "a")).toBeUndefined();
   });
 });
 
@@ -339,6 +342,13 @@ describe("a broadcast", () => {
       send(message("{'$gen_call', {foreign_pid, ref}, a}"), [{ ...ORDERS, operations: ["call"] }]),
     ).toEqual({ what: "address" });
   });
+});
+
+it("a term in an encoding that the copier never writes is denied", () => {
+  const OLD_ATOM = Buffer.from([115, 1, 97]);
+  const body = new TermWriter();
+  body.copy(OLD_ATOM, 0, OLD_ATOM.length);
+  expect(judge("a", [grant(["info"])], { body })?.what).toBe("size");
 });
 
 it("a request with too many terms is denied", () => {
