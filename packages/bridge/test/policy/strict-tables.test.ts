@@ -24,6 +24,7 @@ const { CALL, CAST, EXIT, INFO, IO, REPLY, SPAWN, SYSTEM } = OPERATION;
 const exportOf = (module: string, name: string) => new ExportFun(atom(module), atom(name), 1);
 const TERMS: Record<string, Term> = {
   ecto: exportOf("Elixir.Ecto.Type", "empty_trimmed_string?"),
+  ecto_later: new ExportFun(atom("Elixir.Ecto.Type"), atom("empty_trimmed?"), 2),
   ecto_other: exportOf("Elixir.Ecto.Type", "cast"),
   not_ecto: exportOf("os", "empty_trimmed_string?"),
   port: new Port(atom("a1@h"), 1n, 5),
@@ -217,7 +218,7 @@ describe("a request", () => {
     ]);
   });
 
-  it.each(["export", "lambda", "ecto"])(
+  it.each(["export", "lambda", "ecto", "ecto_later"])(
     "may contain the fun %s only with funs, and is read on after it",
     (fun) => {
       const withFuns = [grant(["cast"], { funs: true })];
@@ -254,7 +255,7 @@ describe("an answer", () => {
 
   it("may contain no fun but Ecto's, unless the grant for replies has funs", () => {
     const FUN = { what: "fun", operation: REPLY };
-    expect(judge(`{ref, [ecto, record, ${struct("User")}]}`, [], awaited)).toBeUndefined();
+    expect(judge(`{ref, [ecto, ecto_later, record, ${struct("User")}]}`, [], awaited)).toBeUndefined();
     for (const fun of ["export", "lambda", "ecto_other", "not_ecto"])
       expect(judge(`{ref, [ecto, ${fun}]}`, [], awaited)).toEqual(FUN);
     expect(judge("{ref, export}", [grant(["cast"], { funs: true }), grant(["reply"])], awaited)).toEqual(FUN);
