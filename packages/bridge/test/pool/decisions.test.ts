@@ -77,10 +77,11 @@ describe("the list", () => {
 });
 
 describe("a new bridge", () => {
-  const PRESENT = new Map([["b@h", { isStopping: false }]]);
+  const PRESENT = new Map([["b@h", { isStopping: false, listedOn: ["shop1"] }]]);
+  const REPLACED = { nodes: new Set(["shop2"]), bridges: new Map() };
   const observe = (holds, ours, others, facts = {}) =>
     nextHolds(holds, {
-      ...{ now: 0, bridges: PRESENT, dials: (node) => node === "n1@h", ...facts },
+      ...{ now: 0, nodes: new Set(["shop1"]), bridges: PRESENT, dials: (node) => node === "n1@h", ...facts },
       entries: ours === undefined ? [] : [{ own: own(ours), others: others.map(other) }],
     });
 
@@ -119,7 +120,9 @@ describe("a new bridge", () => {
     ["the other is stopping", MISSING, [], { bridges: new Map([["b@h", { isStopping: true }]]) }, false],
     ["the other has just vanished", MISSING, [], { now: 4000, bridges: new Map() }, true],
     ["the other has gone", MISSING, [], { now: 5000, bridges: new Map() }, false],
-    ["it sees no list", MISSING, [], { now: 60_000, bridges: undefined }, true],
+    ["it sees no list", MISSING, [], { now: 300_000, nodes: new Set(), bridges: new Map() }, true],
+    ["the other has yet to discover the only node", MISSING, [], { now: 60_000, ...REPLACED }, true],
+    ["the other has gone together with the only node", MISSING, [], { now: 120_000, ...REPLACED }, false],
   ])("that was held, when %s", (_, ours, others, facts, isHeld) => {
     expect(observe(observe([], MISSING, [{}]), ours, others, facts).length).toBe(Number(isHeld));
   });

@@ -8,8 +8,10 @@ import { advantage, COST, type OtherEntry, type OwnEntry } from "./compare.ts";
 
 /** A hold ends if the other bridge has not done better for this long, because the server may be gone for good. */
 const EXPIRY_MS = 10 * 60_000;
-/** A bridge has gone when no node has listed it for this long. It needs some time to find a node that has restarted. */
+/** A bridge has gone when no node has listed it for this long. It needs some time to reconnect. */
 const GONE_MS = 5000;
+/** The same, after all nodes that listed it have been replaced. Its discovery may find the new ones a poll later than ours. */
+const DISCOVERY_MS = 2 * 60_000;
 const MAX_NAMED = 5;
 
 /** One thing that one other bridge has done better. */
@@ -21,6 +23,16 @@ export interface Hold {
   /** When that bridge last did better, and when we last had no sign that it has gone. */
   readonly betterAt: number;
   readonly presentAt: number;
+  /** The nodes that last listed that bridge. */
+  readonly listedOn: readonly NodeId[];
+}
+
+/** Identifies a node for as long as our connection to it lasts. */
+type NodeId = unknown;
+
+export interface OtherBridge {
+  readonly isStopping: boolean;
+  readonly listedOn: readonly NodeId[];
 }
 
 /** What a new bridge has observed in one cluster. */
@@ -28,29 +40,33 @@ export interface Rollout {
   readonly now: number;
   /** Our entries that could be beaten, each with the entries of the other bridges on all nodes. */
   readonly entries: readonly { readonly own: OwnEntry; readonly others: readonly OtherEntry[] }[];
-  /** The other bridges on the nodes that list us. Undefined if no node does, so that we cannot see them. */
-  readonly bridges: ReadonlyMap<string, { readonly isStopping: boolean }> | undefined;
+  /** The nodes that list us, and the other bridges on them. Without such a node, we cannot see the other bridges. */
+  readonly nodes: ReadonlySet<NodeId>;
+  readonly bridges: ReadonlyMap<string, OtherBridge>;
   /** Whether our own configuration or discovery names a node. */
   dials(node: string): boolean;
 }
 
-export function nextHolds(before: readonly Hold[], { now, entries, bridges, dials }: Rollout): Hold[] {
+export function nextHolds(before: readonly Hold[], { now, entries, nodes, bridges, dials }: Rollout): Hold[] {
   const remembered = new Map<string, Hold[]>();
   for (const hold of before) remembered.set(hold.key, [...(remembered.get(hold.key) ?? []), hold]);
   return entries.flatMap(({ own, others }) => {
     const { key, duty } = own;
     if (duty === undefined) return [];
     const holds = new Map<string, Hold>();
-    const add = (other: OtherEntry, betterAt: number, presentAt: number): void => {
+    const add = (other: OtherEntry, betterAt: number, last?: Hold): void => {
       const reason = reasonToHold(own, other, dials);
-      const hasGone = bridges?.get(other.bridge)?.isStopping === true || now - presentAt >= GONE_MS;
+      const listed = bridges.get(other.bridge);
+      const listedOn = (listed ?? last)?.listedOn ?? [];
+      const presentAt = listed === undefined && nodes.size > 0 ? (last?.presentAt ?? now) : now;
+      const goneMs = listedOn.some((node) => nodes.has(node)) ? GONE_MS : DISCOVERY_MS;
+      const hasGone = listed?.isStopping === true || now - presentAt >= goneMs;
       if (reason !== undefined && !hasGone && now - betterAt < EXPIRY_MS)
-        holds.set(other.bridge, { key, duty, other, reason, betterAt, presentAt });
+        holds.set(other.bridge, { key, duty, other, reason, betterAt, presentAt, listedOn });
     };
-    for (const { other, betterAt, presentAt } of remembered.get(key) ?? [])
-      add(other, betterAt, bridges?.has(other.bridge) === false ? presentAt : now);
+    for (const hold of remembered.get(key) ?? []) add(hold.other, hold.betterAt, hold);
     // Otherwise two new bridges could hold each other.
-    for (const other of others) if (other.isReady) add(other, now, now);
+    for (const other of others) if (other.isReady) add(other, now, holds.get(other.bridge));
     return [...holds.values()];
   });
 }
