@@ -1,11 +1,25 @@
 // A route gives no more than it says.
 import { expect, it } from "vitest";
-import { atom, int, list, NIL, ref, tuple } from "../support/raw-peer.ts";
-import { BRIDGE, eachArena, ORDERS, oldAndNew } from "./arena.ts";
+import { atom, elements, int, list, NIL, ref, split, tuple } from "../support/raw-peer.ts";
+import { BRIDGE, eachArena, ORDERS, oldAndNew, STRICT } from "./arena.ts";
 
 const WAITING =
   "[One || One <- processes(), process_info(One, current_function) =:= {current_function, {isthmus_exported, wait, 0}}]";
 const options = { names: ["app_*", "app_exact"], functions: ["isthmus_exported:*"] };
+
+eachArena({ "under the strict boundary": { ...options, ...STRICT } }, (arena) => {
+  it("a supervisor's pid, which crosses with the answer to count_children, is useless", async () => {
+    const { target } = arena();
+    await target.eval("isthmus_exported:supervisor(app_repo)");
+    const peer = await arena().raw();
+    const [me, tag] = [peer.pid(1), ref(peer.name, peer.creation, [7, 7, 7])];
+    const call = (request: string) => tuple(atom("$gen_call"), tuple(me, tag), atom(request));
+    peer.send(tuple(int(6), me, atom(""), atom("app_repo")), call("count_children"));
+    const sender = elements(split(await peer.take((frame) => frame.includes(tag))).control)[1]!;
+    await arena().refuses(() => peer.send(tuple(int(22), me, sender), call("hello")));
+    expect(await target.eval("is_pid(whereis(app_repo))")).toBe("true");
+  });
+});
 
 eachArena(oldAndNew(options), (arena) => {
   const attacker = (code: string) => arena().attacker.eval(code);
