@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { withNode } from "../../src/cli/attach/command.ts";
 import { isRemoteShell } from "../../src/cli/attach/remote-shell.ts";
 
 it.each([
@@ -16,4 +17,13 @@ it.each([
   [[], false],
 ])("%j is a remote shell: %s", (command, expected) => {
   expect(isRemoteShell(command)).toBe(expected);
+});
+
+it.each([
+  ["erl -eval net_adm:ping('{node}')", "erl -eval net_adm:ping('a@h')"],
+  ["elixir --rpc-eval {node} IO.inspect({node})", "elixir --rpc-eval a@h IO.inspect({node})"],
+  ['bin/shop rpc IO.puts("#{node}")', 'bin/shop rpc IO.puts("#{node}")'],
+  [`sh -c node={node};./check-\${node}`, `sh -c node=a@h;./check-\${node}`],
+])("runs %s as %s", (command, expected) => {
+  expect(withNode(command.split(" "), "a@h").join(" ")).toBe(expected);
 });

@@ -8,6 +8,13 @@ const STOP_MS = 3000;
 
 export type Variables = Readonly<Record<string, string>>;
 
+/** Replaces `{node}`, except in the script of `--rpc-eval` and in an interpolation of Elixir or the shell. */
+export function withNode(command: readonly string[], node: string): string[] {
+  return command.map((one, i) =>
+    command[i - 2] === "--rpc-eval" ? one : one.replace(/(?<![#$])\{node\}/g, () => node),
+  );
+}
+
 /** The command after `--`, which runs on our terminal. */
 export class RunningCommand {
   /** Resolves with the exit status, as a shell would report it. */
