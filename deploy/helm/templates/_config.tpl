@@ -53,6 +53,17 @@ the root context and the keys. The result is empty if the value is missing, or i
 {{- $config := include "isthmus.config" . | fromYaml }}
 {{- $clusters := ternary $config.clusters dict (kindIs "map" $config.clusters) }}
 
+{{- /* Kubernetes stores only UTF-8, and JSON replaces every other byte. */}}
+{{- $text := include "isthmus.config" . }}
+{{- if ne $text (list $text | toJson | fromJsonArray | first) }}
+{{- fail "config is not UTF-8, so the bridge would get a different text. Save the file as UTF-8." }}
+{{- end }}
+
+{{- $lease := ternary $config.high_availability dict (kindIs "map" $config.high_availability) }}
+{{- if and (eq (toString $lease.lease) "kubernetes") (not (or $values.serviceAccount.automount $lease.url $lease.token $lease.token_file)) }}
+{{- fail "high_availability uses a kubernetes lease, which needs a token. Remove it from config, or set serviceAccount.name to an account that may use leases." }}
+{{- end }}
+
 {{- if $values.isPool }}
 {{- if $values.persistence.enabled }}
 {{- fail "A pool cannot have persistence, because its pods would share one state file. Use a separate release with one replica for state_file or people." }}
