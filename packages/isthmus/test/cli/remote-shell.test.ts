@@ -21,7 +21,7 @@ it.each([
 
 it.each([
   ["erl -eval net_adm:ping('{node}')", "erl -eval net_adm:ping('a@h')"],
-  ["elixir --rpc-eval {node} IO.inspect({node})", "elixir --rpc-eval a@h IO.inspect({node})"],
+  ['elixir --rpc-eval {node} ping(:"{node}")', 'elixir --rpc-eval a@h ping(:"a@h")'],
   ['bin/shop rpc IO.puts("#{node}")', 'bin/shop rpc IO.puts("#{node}")'],
   [`sh -c node={node};./check-\${node}`, `sh -c node=a@h;./check-\${node}`],
 ])("runs %s as %s", (command, expected) => {

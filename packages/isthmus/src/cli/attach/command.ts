@@ -8,11 +8,9 @@ const STOP_MS = 3000;
 
 export type Variables = Readonly<Record<string, string>>;
 
-/** Replaces `{node}`, except in the script of `--rpc-eval` and in an interpolation of Elixir or the shell. */
+/** Replaces `{node}`, except in an interpolation of Elixir or the shell. */
 export function withNode(command: readonly string[], node: string): string[] {
-  return command.map((one, i) =>
-    command[i - 2] === "--rpc-eval" ? one : one.replace(/(?<![#$])\{node\}/g, () => node),
-  );
+  return command.map((one) => one.replace(/(?<![#$])\{node\}/g, () => node));
 }
 
 /** The command after `--`, which runs on our terminal. */
