@@ -195,6 +195,7 @@ defmodule Isthmus.Worker do
   defp check(:command, [_ | _]), do: :ok
   defp check(:command, other), do: invalid(:command, other, ~s(a list such as ["node", "ssr.mjs"]))
   defp check(:name, name) when not is_atom(name), do: invalid(:name, name, "an atom")
+  defp check(:shutdown, ms) when not is_integer(ms), do: invalid(:shutdown, ms, "a number of milliseconds")
   defp check(:replace_after, :infinity), do: :ok
 
   defp check(name, count) when name in [:pool_size, :replace_after, :window] and not (is_integer(count) and count > 0),
@@ -488,12 +489,19 @@ defmodule Isthmus.Worker.Command do
   end
 
   @doc "Splits a line into the command's own output and its exit status, if the line reports that."
-  @spec read(binary) :: {binary, String.t() | nil}
+  @spec read(binary) :: {String.t(), String.t() | nil}
   def read(line) do
-    case :binary.split(line, @exited) do
+    case :binary.split(valid_utf8(line), @exited) do
       [text, status] -> {text, status}
       [text] -> {text, nil}
     end
+  end
+
+  # Logger drops a whole entry that is not UTF-8, and the port may cut a long line inside a character.
+  defp valid_utf8(line) do
+    if String.valid?(line),
+      do: line,
+      else: Enum.map_join(String.chunk(line, :valid), &if(String.valid?(&1), do: &1, else: "\uFFFD"))
   end
 
   @spec stop(port) :: term
@@ -640,6 +648,7 @@ defmodule Isthmus.Worker.Error do
 
   defp describe({:js_error, message}) when is_binary(message), do: message
   defp describe({:unknown_request, name}), do: "the worker has no handler named #{inspect(name)}"
+  defp describe(:unknown_request), do: "a request must be an atom, or a tuple that starts with an atom"
   defp describe({:not_started, :overloaded}), do: "the request was refused, because all workers are overloaded"
   defp describe({:not_started, :no_workers}), do: "no worker became available within the timeout"
   defp describe(:timeout), do: "the worker did not answer within the timeout"
@@ -1171,7 +1180,9 @@ defmodule Isthmus.Worker.Session do
   end
 
   defp handle({kind, id, term}, session) do
-    update_load(%{session | requests: Requests.answer(session.requests, id, kind, term), stuck_ms: 0})
+    # A stuck program still refuses requests and drops cancelled ones, so only other answers show that it has recovered.
+    stuck_ms = if match?({:error, {:not_started, _}}, {kind, term}), do: session.stuck_ms, else: 0
+    update_load(%{session | requests: Requests.answer(session.requests, id, kind, term), stuck_ms: stuck_ms})
   end
 
   defp update_load(session) do

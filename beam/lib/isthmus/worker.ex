@@ -193,6 +193,7 @@ defmodule Isthmus.Worker do
   defp check(:command, [_ | _]), do: :ok
   defp check(:command, other), do: invalid(:command, other, ~s(a list such as ["node", "ssr.mjs"]))
   defp check(:name, name) when not is_atom(name), do: invalid(:name, name, "an atom")
+  defp check(:shutdown, ms) when not is_integer(ms), do: invalid(:shutdown, ms, "a number of milliseconds")
   defp check(:replace_after, :infinity), do: :ok
 
   defp check(name, count) when name in [:pool_size, :replace_after, :window] and not (is_integer(count) and count > 0),

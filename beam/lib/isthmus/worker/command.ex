@@ -43,12 +43,19 @@ defmodule Isthmus.Worker.Command do
   end
 
   @doc "Splits a line into the command's own output and its exit status, if the line reports that."
-  @spec read(binary) :: {binary, String.t() | nil}
+  @spec read(binary) :: {String.t(), String.t() | nil}
   def read(line) do
-    case :binary.split(line, @exited) do
+    case :binary.split(valid_utf8(line), @exited) do
       [text, status] -> {text, status}
       [text] -> {text, nil}
     end
+  end
+
+  # Logger drops a whole entry that is not UTF-8, and the port may cut a long line inside a character.
+  defp valid_utf8(line) do
+    if String.valid?(line),
+      do: line,
+      else: Enum.map_join(String.chunk(line, :valid), &if(String.valid?(&1), do: &1, else: "\uFFFD"))
   end
 
   @spec stop(port) :: term

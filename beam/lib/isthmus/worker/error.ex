@@ -29,6 +29,7 @@ defmodule Isthmus.Worker.Error do
 
   defp describe({:js_error, message}) when is_binary(message), do: message
   defp describe({:unknown_request, name}), do: "the worker has no handler named #{inspect(name)}"
+  defp describe(:unknown_request), do: "a request must be an atom, or a tuple that starts with an atom"
   defp describe({:not_started, :overloaded}), do: "the request was refused, because all workers are overloaded"
   defp describe({:not_started, :no_workers}), do: "no worker became available within the timeout"
   defp describe(:timeout), do: "the worker did not answer within the timeout"
