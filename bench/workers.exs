@@ -1,4 +1,4 @@
-# The calling side of bench/workers.mjs. It reads "WAY CALLERS MS" from its input, and answers with the calls per second.
+# The calling side of bench/workers.mjs. It reads "WAY SIZE CALLERS MS" from its input, and answers with the calls per second.
 # The alternatives are as lean as we could make them. Each HTTP caller has its own open connection and no client library.
 defmodule JsonPort do
   use GenServer
@@ -48,8 +48,6 @@ defmodule Http do
 end
 
 defmodule Bench do
-  @props %{user: %{id: 42, name: "Ada"}, items: for(id <- 1..3, do: %{id: id, title: "book", price: 12.5})}
-
   # Starts Node.js on the second core. Returns the port and its first line.
   def open(command, way) do
     options = [:binary, line: 65_536, args: ["-c", "1" | command] ++ [way]]
@@ -59,6 +57,7 @@ defmodule Bench do
 
   def main(command) do
     Code.ensure_loaded?(:json) || raise "This benchmark needs Erlang/OTP 27 or newer."
+    Code.ensure_loaded?(JSON) || raise "This benchmark needs Elixir 1.18 or newer."
     pool = {Isthmus.Worker, name: Pooled, command: ["taskset", "-c", "1" | command] ++ ["pool"]}
     {:ok, _} = Supervisor.start_link([Isthmus.Worker, pool], strategy: :one_for_one)
     {:ok, _} = GenServer.start_link(JsonPort, command, name: JsonPort)
@@ -67,27 +66,35 @@ defmodule Bench do
     IO.puts("= ready")
 
     for line <- IO.stream(:stdio, :line) do
-      [way, callers, ms] = String.split(line)
+      [way, size, callers, ms] = String.split(line)
+      {props, options} = request(size)
       start = now()
       stop = start + String.to_integer(ms) * 1000
-      tasks = for _ <- 1..String.to_integer(callers), do: Task.async(fn -> count(caller(way, http), stop, 0) end)
+      heading = "<h1>Cart of Ada</h1><p>#{length(props.items)} items</p>"
+      run = fn -> count(caller(way, props, options, http), heading, stop, 0) end
+      tasks = for _ <- 1..String.to_integer(callers), do: Task.async(run)
       IO.puts("= #{Enum.sum(Task.await_many(tasks, :infinity)) * 1_000_000 / (now() - start)}")
     end
   end
 
-  defp caller("pool", _), do: fn -> Isthmus.Worker.call(Pooled, {:render, "Cart", @props}) end
-  defp caller("worker", _), do: fn -> Isthmus.Worker.call(Renderer, {:render, "Cart", @props}) end
-  defp caller("port", _), do: fn -> JsonPort.call(:serial, "Cart", @props) end
-  defp caller("pipelined", _), do: fn -> JsonPort.call(:pipelined, "Cart", @props) end
+  defp request("small"), do: {props(3), []}
+  defp request("rows"), do: {props(50), [json: true]}
 
-  defp caller("http", port) do
+  defp props(rows), do: %{user: %{id: 42, name: "Ada"}, items: for(id <- 1..rows, do: %{id: id, title: "book", price: 12.5})}
+
+  defp caller("pool", props, options, _), do: fn -> Isthmus.Worker.call(Pooled, {:render, "Cart", props}, options) end
+  defp caller("worker", props, options, _), do: fn -> Isthmus.Worker.call(Renderer, {:render, "Cart", props}, options) end
+  defp caller("port", props, _, _), do: fn -> JsonPort.call(:serial, "Cart", props) end
+  defp caller("pipelined", props, _, _), do: fn -> JsonPort.call(:pipelined, "Cart", props) end
+
+  defp caller("http", props, _, port) do
     socket = Http.connect(port)
-    fn -> Http.call(socket, "Cart", @props) end
+    fn -> Http.call(socket, "Cart", props) end
   end
 
-  defp count(call, stop, calls) do
-    "<h1>Cart of Ada</h1><p>3 items</p>" <> _ = call.()
-    if now() < stop, do: count(call, stop, calls + 1), else: calls + 1
+  defp count(call, heading, stop, calls) do
+    true = String.starts_with?(call.(), heading)
+    if now() < stop, do: count(call, heading, stop, calls + 1), else: calls + 1
   end
 
   defp now, do: System.monotonic_time(:microsecond)
