@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import {
   classify,
   classifyPayload,
+  countsChildren,
   isSocketMessage,
   replyAddress,
   rexCall,
@@ -246,3 +247,14 @@ it.each(["{huge, a}", "#{a => huge, '__struct__' => a}"])(
     expect(ofPayload(text)).toBe("never");
   },
 );
+
+it.each([
+  ["{'$gen_call', from, count_children}", true],
+  ["{'$gen_call', from, hello}", false],
+  ["{'$gen_call', from, {count_children}}", false],
+  ["{'$gen_call', {rex, a}, count_children}", false],
+  ["{'$gen_call', from, count_children, a}", false],
+  ["{system, from, count_children}", false],
+])("for %s, it is %s that it only counts a supervisor's children", (text, expected) => {
+  expect(countsChildren(written(text))).toBe(expected);
+});

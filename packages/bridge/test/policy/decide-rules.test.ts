@@ -252,3 +252,10 @@ it("a broadcast is judged by the entries of its own PubSub, and the first of the
   expect(verdict("a", "Unknown")).toBeUndefined();
   expect(verdict("phx_presence:a", "Other")).toEqual({ entry: "groups[0]" });
 });
+
+it("finds the rules for particular nodes when there are enough of them to be indexed", () => {
+  const ids = Array.from({ length: 100 }, (_, i) => `b${i}`);
+  const plan = planOf(ids.map((id) => deny(id, { names: ["orders"], toNodes: [`${id}@h`] })));
+  const found = rulesForNodes(plan, question("cast"), () => plan.rules.written.at(-1));
+  expect(Array.from(found, ({ id }) => id)).toEqual(ids);
+});
