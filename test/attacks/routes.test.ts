@@ -7,7 +7,7 @@ const WAITING =
   "[One || One <- processes(), process_info(One, current_function) =:= {current_function, {isthmus_exported, wait, 0}}]";
 const options = { names: ["app_*", "app_exact"], functions: ["isthmus_exported:*"] };
 
-eachArena({ "under the strict boundary": { ...options, ...STRICT } }, (arena) => {
+eachArena({ ...oldAndNew(options), "under the strict boundary": { ...options, ...STRICT } }, (arena) => {
   it("a supervisor's pid, which crosses with the answer to count_children, is useless", async () => {
     const { target } = arena();
     await target.eval("isthmus_exported:supervisor(app_repo)");
@@ -17,6 +17,9 @@ eachArena({ "under the strict boundary": { ...options, ...STRICT } }, (arena) =>
     peer.send(tuple(int(6), me, atom(""), atom("app_repo")), call("count_children"));
     const sender = elements(split(await peer.take((frame) => frame.includes(tag))).control)[1]!;
     await arena().refuses(() => peer.send(tuple(int(22), me, sender), call("hello")));
+    await arena().refuses(() =>
+      peer.send(tuple(int(22), me, sender), tuple(atom("$gen_cast"), atom("hello"))),
+    );
     expect(await target.eval("is_pid(whereis(app_repo))")).toBe("true");
   });
 });

@@ -3,21 +3,24 @@
 // A supervisor crashes on any call that it does not know, and takes its application with it. The name does not give it
 // away: `MyApp.Repo`, `MyApp.PubSub` and `MyAppWeb.Endpoint` are all supervisors. So the node is asked.
 
-import { type Atom, atom, parseTerm, Tuple } from "@isthmus/etf";
+import { type Atom, atom, Pid, parseTerm, Tuple } from "@isthmus/etf";
+import { pidKey } from "@isthmus/etf/raw";
 import { type Clock, pause } from "@isthmus/wire";
 import { evaluate } from "./evaluate.ts";
 import type { OwnMonitors } from "./own-monitors.ts";
 
-/** How long an answer about a process holds. An answer that nothing has the name holds only until that may have changed. */
+/** How long the answer holds that a name belongs to an ordinary process. */
 const KNOWN_MS = 60_000;
-const MISSING_MS = 100;
+/** Any other answer is soon outdated, because a process may take a free name, and a supervisor may restart with another pid. */
+const RECHECK_MS = 100;
 /** How many names are remembered. A peer could otherwise fill the memory by making up names. */
 const MAX_NAMES = 16_384;
 const SUPERVISORS: readonly unknown[] = [atom("supervisor"), atom("supervisor_bridge")];
 
-/** `[proc_lib:translate_initial_call(Pid) || Pid <- [whereis(Name)], is_pid(Pid)]`. */
+/** `[{Pid, proc_lib:translate_initial_call(Pid)} || Pid <- [whereis(Name)], is_pid(Pid)]`. */
 const INITIAL_CALL = parseTerm(`{lc, 0,
-  {call, 0, {remote, 0, {atom, 0, proc_lib}, {atom, 0, translate_initial_call}}, [{var, 0, 'Pid'}]},
+  {tuple, 0, [{var, 0, 'Pid'},
+    {call, 0, {remote, 0, {atom, 0, proc_lib}, {atom, 0, translate_initial_call}}, [{var, 0, 'Pid'}]}]},
   [{generate, 0, {var, 0, 'Pid'}, {cons, 0, {call, 0, {atom, 0, whereis}, [{var, 0, 'Name'}]}, {nil, 0}}},
    {call, 0, {atom, 0, is_pid}, [{var, 0, 'Pid'}]}]}`);
 
@@ -25,7 +28,7 @@ const INITIAL_CALL = parseTerm(`{lc, 0,
 export class Supervisors {
   readonly #monitors: OwnMonitors;
   readonly #clock: Clock;
-  readonly #known = new Map<Atom, { readonly isSupervisor: boolean; readonly until: number }>();
+  readonly #known = new Map<Atom, { readonly supervisor: Pid | undefined; readonly until: number }>();
   readonly #asking = new Map<Atom, Promise<void>>();
 
   constructor(monitors: OwnMonitors, clock: Clock) {
@@ -35,7 +38,12 @@ export class Supervisors {
 
   /** Whether a supervisor has this name. Call {@link Supervisors.learn} first. */
   has(name: Atom): boolean {
-    return this.#known.get(name)?.isSupervisor ?? true;
+    return !this.#known.has(name) || this.pidOf(name) !== undefined;
+  }
+
+  /** The pid of the supervisor that has this name, if it is known. */
+  pidOf(name: Atom): Pid | undefined {
+    return this.#known.get(name)?.supervisor;
   }
 
   /**
@@ -54,12 +62,28 @@ export class Supervisors {
   async #ask(name: Atom): Promise<void> {
     const answer = await evaluate(this.#monitors, INITIAL_CALL, { Name: name });
     if (typeof answer !== "string") {
-      const [call] = answer;
-      const isSupervisor = call instanceof Tuple && SUPERVISORS.includes(call.elements[0]);
+      const [pid, call] = answer[0] instanceof Tuple ? answer[0].elements : [];
+      const isSupervisor =
+        pid instanceof Pid && call instanceof Tuple && SUPERVISORS.includes(call.elements[0]);
       if (this.#known.size >= MAX_NAMES) this.#known.clear();
-      const until = this.#clock.now() + (call === undefined ? MISSING_MS : KNOWN_MS);
-      this.#known.set(name, { isSupervisor, until });
-    } else if (answer !== "closed") await pause(this.#clock, MISSING_MS);
+      const until = this.#clock.now() + (pid === undefined || isSupervisor ? RECHECK_MS : KNOWN_MS);
+      this.#known.set(name, { supervisor: isSupervisor ? pid : undefined, until });
+    } else if (answer !== "closed") await pause(this.#clock, RECHECK_MS);
     this.#asking.delete(name);
+  }
+}
+
+/** The supervisors whose pids one cluster has learned through a pattern. A pid crosses as the sender of an answer. */
+export class RevealedSupervisors {
+  readonly #keys = new Set<string>();
+
+  has(pid: Pid): boolean {
+    return this.#keys.size > 0 && this.#keys.has(pidKey(pid));
+  }
+
+  /** @returns false if there is no room to remember the pid, which then must not cross */
+  add(pid: Pid): boolean {
+    if (this.#keys.size < MAX_NAMES) this.#keys.add(pidKey(pid));
+    return this.has(pid);
   }
 }
