@@ -62,6 +62,15 @@ it("a worker streams, and drains without failing a call", async () => {
   expect(sums).toEqual([5050]);
 });
 
+it("a client's groups for every pool size are not reported as a larger pool", async () => {
+  const bridge = await web.bridge();
+  await using shop = await connect();
+  await shop.subscribe("MyApp.PubSub", "orders:new").ready();
+  const { text } = await bridge.get("/status");
+  expect(text).toContain('"broadcasts"');
+  expect(text).not.toContain("poolSizes");
+});
+
 it("errors say what the bridge does not forward", async () => {
   await web.bridge();
   await using shop = await connect();

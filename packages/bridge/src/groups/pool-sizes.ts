@@ -5,6 +5,7 @@ import type { PgScope } from "@isthmus/core";
 import { Atom, atom } from "@isthmus/etf";
 import { pubSubOfWorker } from "../plan/pub-subs.ts";
 import type { Router } from "../router/router.ts";
+import { stateOf } from "../router/state-of.ts";
 import type { BroadcastStatus } from "./group-entry.ts";
 
 /** The bridge's scopes in the broadcasting cluster (`here`) and in the receiving one (`there`). */
@@ -17,10 +18,13 @@ interface Scopes {
 /** Returns both pool sizes if broadcasts are lost because of them. The site that broadcasts is the one that can tell. */
 export function unequalPools(pubSub: string, { from, here, there }: Scopes): BroadcastStatus["poolSizes"] {
   if (from.isRemote) return undefined;
-  // The members that bridges announce here stand for the workers of other clusters.
-  const isOwn = (node: string): boolean => from.node.connection(atom(node))?.peerIsBridge === false;
+  // Only a BEAM has a pool. A bridge announces the workers of other clusters, and a client joins the groups of every pool size.
+  const isOtp = (node: string): boolean => {
+    const connection = from.node.connection(atom(node));
+    return connection !== undefined && stateOf(connection).system.isOtp === true;
+  };
   const sizes = {
-    from: poolSize(pubSub, here, isOwn),
+    from: poolSize(pubSub, here, isOtp),
     to: poolSize(pubSub, there, (node) => node !== there.process.pid.node.text),
   };
   return sizes.to > 0 && sizes.to < sizes.from ? sizes : undefined;
