@@ -13,6 +13,12 @@ defmodule Isthmus.ChildrenTest do
     Process.exit(drain, :kill)
   end
 
+  test "Isthmus logs a line whole, although the port has cut it inside a character" do
+    parts = [noeol: "12:00:00.000 warn  caf" <> <<0xC3>>, eol: <<0xA9>> <> " closed"]
+    handle = fn part, state -> elem(Isthmus.handle_info({:port, {:data, part}}, state), 1) end
+    assert capture_log(fn -> Enum.reduce(parts, %{level: :error, line: ""}, handle) end) =~ "café closed"
+  end
+
   test "AwaitBridge and Pool let the application start after their timeout" do
     children = [{Isthmus.AwaitBridge, node: :bridge@nowhere, timeout: 60}, {Isthmus.Pool, await: [Orders], timeout: 60}]
     log = capture_log(fn -> assert {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end)
