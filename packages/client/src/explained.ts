@@ -35,7 +35,7 @@ export function explained(
 function adviceAboutBridge(reason: unknown): string {
   const last = reason instanceof Tuple ? reason.elements.at(-1) : reason;
   const text = last instanceof Atom ? last.text : "";
-  const where = 'Look for "signal denied" in its log, which says what would allow it.';
+  const where = 'Look for "signal denied" in its log, or open its console.';
   if (text === "refused") return ` The call has run, but the bridge has denied its answer. ${where}`;
   return text === "noproc" || text === "undef" ? ` The bridge may have denied the call. ${where}` : "";
 }
