@@ -6,6 +6,8 @@ export interface CuttingProxy {
   readonly port: number;
   /** Connections that it has cut. */
   readonly cuts: number;
+  /** How many chunks the target has sent. */
+  readonly answers: number;
   /** Cuts each new connection after so many bytes, of both directions together; undefined for never. */
   budget: (() => number) | undefined;
   /** Accepts no connections, and cuts the present ones. */
@@ -22,6 +24,7 @@ export async function startCuttingProxy(target: number): Promise<CuttingProxy> {
   const pairs = new Set<() => void>();
   const stalls = new Set<() => void>();
   let cuts = 0;
+  let answers = 0;
   let down = false;
   let stalled = false;
   const proxy = {
@@ -71,6 +74,7 @@ export async function startCuttingProxy(target: number): Promise<CuttingProxy> {
     };
     forward(near, remote);
     forward(remote, near);
+    remote.on("data", () => answers++);
     if (stalled) stall();
     if (left <= 0) cut();
   });
@@ -85,6 +89,7 @@ export async function startCuttingProxy(target: number): Promise<CuttingProxy> {
   return Object.defineProperties(proxy, {
     port: { value: (server.address() as AddressInfo).port },
     cuts: { get: () => cuts },
+    answers: { get: () => answers },
     down: {
       get: () => down,
       set: (value: boolean) => {

@@ -63,7 +63,8 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
       target = kubernetes.port;
       writeFileSync(join(folder, "token"), kubernetes.token);
       writeFileSync(join(folder, "ca.pem"), kubernetes.ca);
-      keys = { ttl_seconds: 1, token_file: "token", ca: "ca.pem", namespace: "default" };
+      // On a busy machine, the API server can be too slow for a lease of one second.
+      keys = { ttl_seconds: 4, token_file: "token", ca: "ca.pem", namespace: "default" };
     } else {
       const { user, password, database, port } = ends.add(await startPostgres(), (one) => one.remove());
       target = port;
@@ -148,8 +149,11 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
     timeout: 120_000,
   }, async () => {
     await shop.beam.eval(`persistent_term:put(held, gen_server:call({orders, ${BRIDGE}}, spawn_worker))`);
-    // it is passed on every second, with the next renewal
+    // The state goes to the lease every second, and is stored with the next renewal, which a busy service may delay.
     await new Promise((resolve) => setTimeout(resolve, 2_000));
+    const [{ way }] = roles();
+    const { answers } = way;
+    await until(() => way.answers >= answers + 6, "the lease has been renewed again");
     const former = await takeover("active killed", ({ process: one }) => one.kill());
     expect(
       await shop.beam.eval(
