@@ -13,12 +13,17 @@ const SCENARIOS = {
     "caller gets a message; caller's monitor ends: noconnection",
   "server sends, waits; server's node halts; caller links":
     "caller gets a message; caller's link ends: noconnection",
+  // A call's monitor and its request each fail, and both DOWNs must wait.
+  "server sends, waits; server's node halts; caller calls pid":
+    "caller gets a message; caller's call ends: noconnection",
+  "server sends, waits; caller calls pid, waits; server's node halts; newest goes on":
+    "caller gets a message; caller's call ends: noconnection",
   // The `:flush` example, when the monitor is refused and another node answers the call.
   "balanced: server sends, waits; caller monitors name, is refused; caller casts, is refused; caller calls":
     "caller's monitor ends: system_limit; caller's call ends: answered; caller gets a message",
   // The caller stays with its node until the DOWN has been sent. Another node's answer would hide that the cast was lost.
   "balanced: caller calls; server sends, waits; caller monitors name, waits; caller casts; server's node halts; newest goes on; caller calls":
-    "caller's call ends: answered; caller's call ends: noconnection; caller gets a message; caller's monitor ends: noconnection",
+    "caller's call ends: answered; caller gets a message; caller's monitor ends: noconnection; caller's call ends: noconnection",
   // The DOWN for a name waits for the messages of every process on that node, and the server's later message must not overtake it.
   "caller monitors name; bystander sends, waits; caller casts, is refused; server sends":
     "caller gets a message; caller's monitor ends: system_limit; caller gets a message",
