@@ -59,6 +59,11 @@ export class NameLookups {
       .candidates(name)
       .map(([to, node]) => ({ direction: cluster.direction(to), node, step: undefined }));
     const delivery = arrived.keep();
+    // A node that connects during the lookup is not chosen, because the sender's later signals may already be on their way
+    // there. A node that a reload adds may be the only one that has the name.
+    const wasInRoute = routes.coverage(name);
+    const placed = new Set(places.map(({ node }) => node));
+    delivery.mayGoTo = (target, node) => placed.has(node) || !wasInRoute(target.cluster, node);
     waiting.signals.push({ delivery, places });
     delivery.resolved = (places[0] ?? waiting.signals[0]!.places[0])?.direction;
     forwarder.startWaiting(delivery);
@@ -79,7 +84,7 @@ export class NameLookups {
       await lookup;
     const { signals } = this.#byName.get(name)!;
     this.#byName.delete(name);
-    // A signal has no place for a node that was added in the meantime. Those after it must not overtake it.
+    // A signal has no place for a node that a reload has added in the meantime. Those after it must not overtake it.
     const late = new Set<Atom | undefined>();
     for (const { delivery, places } of signals)
       try {

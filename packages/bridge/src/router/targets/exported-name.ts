@@ -59,7 +59,7 @@ export class ExportedName implements DestinationOwner {
   pick(delivery: Delivery, fire: Fire): Destination {
     const bound = this.#bindings.isEmpty ? undefined : this.#bound(delivery.signal, fire);
     if (bound !== undefined) return bound;
-    return this.targets.length === 1 ? this.targets[0]!.pick() : this.#choose(delivery);
+    return this.targets.length === 1 ? this.targets[0]!.pick(delivery.mayGoTo) : this.#choose(delivery);
   }
 
   /**
@@ -106,7 +106,7 @@ export class ExportedName implements DestinationOwner {
   }
 
   #choose(delivery: Delivery): Destination {
-    const { source, signal } = delivery;
+    const { source, signal, mayGoTo } = delivery;
     const { targets } = this;
     const caller = signal.from as Pid;
     const { cluster, enforces } = this.#table;
@@ -115,6 +115,7 @@ export class ExportedName implements DestinationOwner {
     const operations = signal.kind === SIGNAL.MONITOR ? MONITOR_OPERATIONS : MESSAGE_OPERATIONS;
     for (const operation of enforces ? operations : []) {
       const allows = (target: Target, node: Atom): boolean => {
+        if (mayGoTo?.(target, node) === false) return false;
         const decisions = cluster.direction(target.cluster).policy.name(target.name, source.peer, node);
         if (operation !== BY_CONTENT) return decisions[operation]!.allows;
         const info = decisions[OPERATION.INFO]!.allows;
@@ -126,7 +127,7 @@ export class ExportedName implements DestinationOwner {
       if (target !== undefined) return target.pick(allows);
     }
     // No allowed target was found. Pick any target, and the router will deny the signal or answer `noconnection`.
-    return (chooseTarget(targets, caller) ?? targets[0]!).pick();
+    return (chooseTarget(targets, caller, mayGoTo) ?? targets[0]!).pick(mayGoTo);
   }
 }
 
