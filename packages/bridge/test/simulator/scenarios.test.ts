@@ -30,6 +30,17 @@ const SCENARIOS = {
   // A drop breaks the receiver's link too.
   "server links; caller sends to pid, is refused; caller sends to pid":
     "server's link ends: system_limit; server gets a message",
+  // Both processes link, and a drop breaks the first link while the second request waits.
+  "trusted: caller links, waits; server links; server sends, is refused":
+    "caller's link ends: system_limit; server's link ends: system_limit",
+  "caller links, waits; server links; server sends, is refused":
+    "caller's link ends: system_limit; server's link ends: system_limit",
+  // The restarted node gets the request without its monitor. Its answer must still wait for the DOWN that reports the lost cast.
+  "caller monitors name; server sends, waits; caller casts, is refused; caller calls, request waits; server's node restarts; newest goes on":
+    "caller gets a message; caller's monitor ends: system_limit; caller's call ends: noconnection",
+  // This is an exception. The mirror has closed its connection, so only the caller's node can fire the monitor.
+  "trusted: caller's node notices closing late; caller monitors pid, waits; caller sends too much to pid; caller calls pid; server's node disconnects":
+    "caller's call ends: answered; caller's monitor ends: noconnection",
   // The answer is dropped at a mirror whose connection still belongs to the node's earlier run.
   "mirrors: server's node restarts unnoticed by mirrors; server calls": "server's call ends: noconnection",
   // The process starts on the restarted node, so its signals cannot be kept in order with those of the old mirror.

@@ -67,11 +67,13 @@ const RARE: Record<string, Action> = {
   "server's node restarts": { act: (stage) => stage.restart() },
 };
 
-/** The actions that only written scenarios use, because they take long or leave the bridge in another setting. */
+/** The actions that only written scenarios use, because they take long, change the setting or add little to a search. */
 const SPECIAL: Record<string, Action> = {
   "server's node halts": { act: (stage) => stage.halt() },
   "server's node restarts unnoticed by mirrors": { act: (stage) => stage.restart(true) },
+  "caller sends too much to pid": { act: ({ caller, serverPid }) => sized(caller, "oversized", serverPid) },
   "mirror's connection is cut": { act: (stage) => stage.cutMirror() },
+  "caller's node notices closing late": { act: (stage) => stage.delayClosing() },
   "mirror cannot connect": { act: (stage) => stage.blockMirror() },
   "mirrors start": { act: (stage) => stage.startMirrors() },
 };
