@@ -60,7 +60,7 @@ export class NameLookups {
       .map(([to, node]) => ({ direction: cluster.direction(to), node, step: undefined }));
     const delivery = arrived.keep();
     // A node that connects during the lookup is not chosen, because the sender's later signals may already be on their way
-    // there. A node that a reload adds may be the only one that has the name.
+    // there. A node that a reload adds can still be chosen, because the old nodes may have left the route.
     const wasInRoute = routes.coverage(name);
     const placed = new Set(places.map(({ node }) => node));
     delivery.mayGoTo = (target, node) => placed.has(node) || !wasInRoute(target.cluster, node);
