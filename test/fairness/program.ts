@@ -37,11 +37,17 @@ if ("place" in role) {
   process.send!("up");
 }
 
-/** With ISTHMUS_LOG set, warnings go to the standard error. */
+/**
+ * Prints why the bridge has lost its way to the service, because that fails every node at once. With ISTHMUS_LOG set, it
+ * prints all warnings.
+ */
 function logger(): Logger {
   const ignore = (): void => undefined;
   const print = (fields: object, message: string): void =>
     void process.stderr.write(`${message} ${JSON.stringify(fields).slice(0, 300)}\n`);
-  const warn = process.env["ISTHMUS_LOG"] === undefined ? ignore : print;
+  const warn = (fields: { node?: unknown }, message: string): void => {
+    const isLoss = message === "node disconnected" && /^(billing1@|isthmus-)/.test(String(fields.node));
+    if (isLoss || process.env["ISTHMUS_LOG"] !== undefined) print(fields, message);
+  };
   return { debug: ignore, info: ignore, warn, error: warn };
 }
