@@ -38,7 +38,7 @@ if ("place" in role) {
 }
 
 /**
- * Prints why the bridge has lost its way to the service, because that fails every node at once. With ISTHMUS_LOG set, it
+ * Prints why the bridge has lost its connection to the service, because that fails every node at once. With ISTHMUS_LOG set, it
  * prints all warnings.
  */
 function logger(): Logger {

@@ -84,7 +84,8 @@ export class NameLookups {
       await lookup;
     const { signals } = this.#byName.get(name)!;
     this.#byName.delete(name);
-    // A signal has no place for a node that a reload has added in the meantime. Those after it must not overtake it.
+    // If a reload has added the chosen node, the signal has no place in that node's queue, and goes to the back. Later
+    // signals to that node then go to the back too, so that they stay in order.
     const late = new Set<Atom | undefined>();
     for (const { delivery, places } of signals)
       try {

@@ -36,7 +36,7 @@ export class RelationTable<Relation> {
   readonly held = new BusyMap<string, Relation>();
   /** The relations in force that processes of other clusters have made with this node's processes. */
   readonly watched = new BusyMap<string, Relation>();
-  /** This node's monitors of names whose DOWN is on its way, by their `referenceNumbers`. */
+  /** The monitors of registered names for which the bridge still owes this node a DOWN, keyed by `referenceNumbers`. */
   readonly firing = new BusyMap<string, Relation>();
   /** These two find a relation in every state until it has ended. */
   readonly byOwner = new ByProcess<Relation>();
