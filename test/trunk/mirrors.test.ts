@@ -49,6 +49,9 @@ describe.each([false, true])("between two sites that trust each other fully, vis
   it("a direct connection with the node is reported", async () => {
     const { shop, billing } = two;
     await two.north.close();
+    // The mirrors have the names of the real nodes, so a direct connection can fail until both are gone.
+    await expect.poll(() => near("nodes(connected)")).not.toContain("billing1@");
+    await expect.poll(() => billing.beam.eval("nodes(connected)")).not.toContain("shop1@");
     // shop1 finds billing1, and has its cookie
     const { port = 0 } = (await lookupPort("billing1", { port: billing.epmd.port })) ?? {};
     const found = await register({ name: "billing1", port, epmd: { port: shop.epmd.port } });
