@@ -53,10 +53,10 @@ describe.skipIf(kubernetesMissing)(
       ...{ url: kubernetes.url, ca: kubernetes.ca, token },
       ...more,
     });
-    const start = (): Promise<Rivals> => {
+    const start = (more: Partial<KubernetesLeaseOptions> = {}): Promise<Rivals> => {
       const name = `test-${++names}`;
       return rivals(kubernetes.port, (port) =>
-        kubernetesLease(options(name, { url: `https://127.0.0.1:${port}` })),
+        kubernetesLease(options(name, { url: `https://127.0.0.1:${port}`, ...more })),
       );
     };
     const spec = async (): Promise<Readonly<Record<string, unknown>>> =>
@@ -131,7 +131,8 @@ describe.skipIf(kubernetesMissing)(
     });
 
     it("labels of other programs have no effect, and stay", async () => {
-      const pair = await start();
+      // The one renewal below must succeed, and its timeout is a fraction of the lease's duration.
+      const pair = await start({ ttlMs: 15_000 });
       await pair.first.acquire();
       const path = `/apis/coordination.k8s.io/v1/namespaces/default/leases/test-${names}`;
       const given = (await kubernetes.request("GET", path)) as { metadata: object };
