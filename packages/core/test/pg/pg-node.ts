@@ -1,5 +1,6 @@
 import type { Pid, Term } from "@isthmus/etf";
 import { compareTermsExact, inspectTerm } from "@isthmus/etf";
+import { onTestFinished, vi } from "vitest";
 import type { NodeEvent } from "../../src/node/node.ts";
 import type { PgOptions } from "../../src/pg/options.ts";
 import { type PgScope, startPg } from "../../src/pg/pg-scope.ts";
@@ -11,7 +12,18 @@ export interface UnitNode extends PgNode {
   up(node: string): void;
 }
 
+/**
+ * Makes each step of sliced work take 10 µs until the test ends. With the real clock, a short pause of the process can end
+ * a slice after any step. The scope then merges changes or sends them later, but these tests expect exact messages.
+ */
+function useSteadyClock(): void {
+  let now = performance.now();
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (now += 0.01));
+  onTestFinished(() => clock.mockRestore());
+}
+
 export function pgNode(node: TestNode): UnitNode {
+  useSteadyClock();
   const listeners = new Set<(event: NodeEvent) => void>();
   return {
     name: node.self.text,
