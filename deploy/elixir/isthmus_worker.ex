@@ -304,7 +304,7 @@ defmodule Isthmus.Worker.Channel do
   @moduledoc false
   # The private channel to a program: a Unix socket in a folder that only this user can enter. Unlike an inherited
   # descriptor, its path gets through `npm run`. The program connects twice, once for each direction.
-  # `worker-channel.ts` in `@isthmus/client` is the other end, and explains the format.
+  # `workers/channel.ts` in `@isthmus/client` is the other end, and explains the format.
 
   @type listener :: %{folder: Path.t(), path: Path.t(), socket: port}
   @type t :: %{output: port, input: port}
@@ -1093,7 +1093,7 @@ defmodule Isthmus.Worker.Session do
   # What a `Program` knows about the program that is connected to its channel: its requests, and whether it hangs.
   #
   # A pool's requests pass through the session. A program that has joined the cluster gets its requests directly, and
-  # tells us who waits for them as `{caller, worker}`. `worker-supervisor.ts` in `@isthmus/client` is the other end.
+  # tells us who waits for them as `{caller, worker}`. `workers/supervisor.ts` in `@isthmus/client` is the other end.
   require Logger
 
   alias Isthmus.Worker.{Channel, Pool, Requests}

@@ -1,7 +1,7 @@
 // The client's end of a relay, against a Node.js node that plays the other end. relay.real.test.ts uses Phoenix.PubSub.
 import { atom, type Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
-import { WINDOW_BYTES } from "../src/relay-program.ts";
+import { WINDOW_BYTES } from "../src/subscriptions/relay-program.ts";
 import { startFake } from "./cluster.ts";
 
 async function start() {

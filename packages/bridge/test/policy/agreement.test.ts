@@ -2,8 +2,8 @@ import { startNode, startPg } from "@isthmus/core";
 import { atom, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { isNightly } from "../../../../test/support/nightly.ts";
+import { explain } from "../../src/advice/index.ts";
 import { startBridge } from "../../src/index.ts";
-import { explain } from "../../src/policy/index.ts";
 import { generate, NODES } from "./generated.ts";
 import { observe } from "./observed.ts";
 

@@ -1,8 +1,8 @@
 /** A real bridge between three small clusters on loopback. It reports what actually arrives, and compares that with `explain`. */
 import type * as Core from "@isthmus/core";
 import type * as Etf from "@isthmus/etf";
+import type { explain } from "../../src/advice/index.ts";
 import type { Bridge, MirrorOptions, startBridge } from "../../src/index.ts";
-import type { explain } from "../../src/policy/index.ts";
 import { EXPORTED, FUNCTIONS, type Generated, GROUPS, NODES, type Probe } from "./generated.ts";
 
 /** The code under test. It is passed in so that another release can be observed in the same way. */
