@@ -9,6 +9,8 @@ export interface Refusal {
   readonly reason: string;
   /** The `reason` label of `isthmus_denied_total`, if that is not the code. */
   readonly label?: string;
+  /** The node whose process sent more than a slow receiver could take. */
+  readonly heavySender?: string;
 }
 
 /** A limit that users can configure. It checks what it counts, and says itself why it refuses a signal. */

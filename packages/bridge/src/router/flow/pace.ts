@@ -1,0 +1,50 @@
+import type { Connection } from "@isthmus/core";
+import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
+import { THRESHOLDS } from "./thresholds.ts";
+
+export const TICK_MS = 10;
+/** In how many ticks a node, or another site, must read its threshold. */
+const WINDOW_TICKS = { node: 10, site: 50 };
+/** With this decay in each tick, `#recent` holds the bytes of about ten ticks. */
+const DECAY = 0.9;
+
+/**
+ * Measures how fast a connection takes data. It counts ticks instead of time, so that a bridge that is short of CPU time
+ * does not blame the receiver.
+ */
+export class Pace {
+  /** Whether the receiver reads below the minimum rate, so that pausing a sender for it would take too long. */
+  isSlow = false;
+  readonly #connection: Connection;
+  readonly #isSite: boolean;
+  #recent: number;
+  #sent: number;
+  #window = { bytes: 0, ticks: 0 };
+
+  constructor(connection: Connection, isSite: boolean) {
+    this.#connection = connection;
+    this.#isSite = isSite;
+    this.#sent = connection.sent;
+    this.#recent = THRESHOLDS.behindBytes;
+  }
+
+  /** The backlog that keeps the connection busy without delaying anybody much. It is sent in about five ticks. */
+  get room(): number {
+    const recent = this.#recent + this.#connection.sent - this.#sent;
+    return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
+  }
+
+  tick(): void {
+    const { sent, unsent } = this.#connection;
+    const window = this.#window;
+    window.bytes += sent - this.#sent;
+    this.#recent = this.#recent * DECAY + sent - this.#sent;
+    this.#sent = sent;
+    // A receiver that has taken all it was given is not the bottleneck.
+    if (unsent > 0) window.ticks++;
+    const hasRead = window.bytes >= (this.#isSite ? THRESHOLDS.siteReadBytes : THRESHOLDS.nodeReadBytes);
+    if (!hasRead && window.ticks < WINDOW_TICKS[this.#isSite ? "site" : "node"]) return;
+    this.isSlow = !hasRead;
+    this.#window = { bytes: 0, ticks: 0 };
+  }
+}
