@@ -77,12 +77,39 @@ export async function startDaemon(config: BridgeConfig, options: DaemonOptions):
   return daemon;
 }
 
-function countsOf({ routes, mirrors, groups, policy }: BridgeConfig): Readonly<Record<string, number>> {
+function summaryOf({
+  routes,
+  mirrors,
+  groups,
+  policy,
+  boundary = "standard",
+}: BridgeConfig): Readonly<Record<string, unknown>> {
   const more = { mirrors: mirrors.length, groups: groups.length, rules: policy.length };
   return {
     routes: routes.length,
     ...Object.fromEntries(Object.entries(more).filter(([, count]) => count > 0)),
+    boundary,
   };
+}
+
+/** The boundaries, from the weakest to the strongest. */
+const BOUNDARIES = ["standard", "log", "strict"];
+
+/** Warns if a reload lets in more kinds of signal, which one line that is lost in an edit can cause. */
+function warnIfWeakened(
+  logger: Logger,
+  before: BridgeConfig,
+  { boundary = "standard", clusters }: BridgeConfig,
+): void {
+  const was = before.boundary ?? "standard";
+  const freed = Object.keys(clusters).filter(
+    (id) => before.clusters[id]?.untrusted && !clusters[id]!.untrusted,
+  );
+  if (BOUNDARIES.indexOf(boundary) < BOUNDARIES.indexOf(was) || freed.length > 0)
+    logger.warn(
+      { boundary, before: was, ...(freed.length > 0 && { no_longer_untrusted: freed }) },
+      "boundary weakened",
+    );
 }
 
 function bridgeOptions(config: BridgeConfig) {
@@ -199,7 +226,7 @@ class RunningDaemon implements Daemon {
       throw error;
     }
     this.#logger.info(
-      { clusters: Object.keys(this.#config.clusters).length, ...countsOf(this.#config) },
+      { clusters: Object.keys(this.#config.clusters).length, ...summaryOf(this.#config) },
       "isthmus started",
     );
     this.#warnOfLogMode();
@@ -243,9 +270,10 @@ class RunningDaemon implements Daemon {
     await sleep(TURN_MS);
     this.#activated();
     this.#warnOfLogMode();
+    warnIfWeakened(this.#logger, before, config);
     const isSameLease = config.availability?.fingerprint === availability?.fingerprint;
     if (isSameLease && availability) Object.assign(availability.access(), config.availability?.access());
-    return { ...countsOf(config), ...(isSameLease ? {} : { restart_required: ["high_availability"] }) };
+    return { ...summaryOf(config), ...(isSameLease ? {} : { restart_required: ["high_availability"] }) };
   }
 
   /** Starts, moves or stops the admin server to match these settings. */

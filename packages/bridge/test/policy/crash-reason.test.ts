@@ -9,9 +9,9 @@ import {
   TermWriter,
   tuple,
 } from "@isthmus/etf";
-import { AtomReferences } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
-import { keepKindOfCrash } from "../../src/policy/crash-reason.ts";
+import { keepKindOfCrash } from "../../src/policy/answers.ts";
+import { copied } from "./written-terms.ts";
 
 const pid = new Pid(atom("a1@h"), 90, 0, 5);
 const stack = [
@@ -27,19 +27,9 @@ function written(term: Term): Buffer {
 }
 
 function cleaned(term: Term): Buffer {
-  const out = new TermWriter();
-  out.term(term);
-  keepKindOfCrash(out);
-  const short = new TermWriter();
-  short.atomReferences = new AtomReferences();
-  short.term(term);
-  const { length } = short;
-  keepKindOfCrash(short);
-  if (short.length < length) {
-    expect(short.atomReferences).toBeUndefined();
-    expect(short.take()).toEqual(Buffer.from(out.bytes.subarray(0, out.position)));
-  }
-  return out.take();
+  const copy = copied(term);
+  keepKindOfCrash(copy);
+  return copy.out.take();
 }
 
 describe("the reason of a crash", () => {

@@ -15,9 +15,10 @@ import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
 import { modulePatterns } from "../../src/plan/grants.ts";
 import { compileFilters } from "../../src/plan/pub-subs.ts";
 import { bitsOf } from "../../src/plan/rule.ts";
-import { TAG } from "../../src/policy/canonical-term.ts";
+import { MAX_SEARCHED_DEPTH, MAX_SEARCHED_TERMS, TAG } from "../../src/policy/canonical-term.ts";
+import { readForm } from "../../src/policy/form.ts";
 import { OPERATION } from "../../src/policy/operation.ts";
-import { judgeStrictly, MAX_STRICT_DEPTH, MAX_STRICT_TERMS, readForm } from "../../src/policy/strict.ts";
+import { judgeStrictly } from "../../src/policy/strict.ts";
 import { ALIAS, PID, REF, written } from "./written-terms.ts";
 
 const { CALL, CAST, EXIT, INFO, IO, REPLY, SPAWN, SYSTEM } = OPERATION;
@@ -25,8 +26,6 @@ const exportOf = (module: string, name: string) => new ExportFun(atom(module), a
 const TERMS: Record<string, Term> = {
   ecto: exportOf("Elixir.Ecto.Type", "empty_trimmed_string?"),
   ecto_later: new ExportFun(atom("Elixir.Ecto.Type"), atom("empty_trimmed?"), 2),
-  ecto_other: exportOf("Elixir.Ecto.Type", "cast"),
-  not_ecto: exportOf("os", "empty_trimmed_string?"),
   port: new Port(atom("a1@h"), 1n, 5),
   record: new NativeRecord(atom("shapes"), atom("point"), [atom("x")], [1], { exported: true }),
 };
@@ -55,7 +54,7 @@ function judge(text: string, grants: object[], signal: object = {}, terms = TERM
     grants: () => grants,
     pubSub: undefined,
     isSenders: ({ node }) => node === PID.node,
-    takeAnswer: () => false,
+    takeAnswer: () => "no call",
     isStreaming: () => false,
     ...signal,
   });
@@ -64,15 +63,20 @@ function judge(text: string, grants: object[], signal: object = {}, terms = TERM
 describe("the form of a message", () => {
   const PLAIN = { operation: INFO };
   const UNRECOGNIZED = { operation: SPAWN };
-  const request = (operation: number, tag: object = { ref: REF }, stream?: Term) => ({
+  const request = (
+    operation: number,
+    tag: object = { ref: REF, shape: "ref" },
+    alias?: Term,
+    name = "a",
+  ) => ({
     operation,
-    request: { caller: PID, tag, stream },
+    request: { caller: PID, tag, stream: alias && { alias, count: 1 }, name: atom(name) },
   });
   const TAGS = [
-    ["ref", { ref: REF }],
-    ["{ref, 'n@h'}", { ref: REF }],
-    ["[alias|ref]", { ref: REF, alias: REF }],
-    ["[[alias|alias_ref]|ref]", { ref: REF, alias: ALIAS }],
+    ["ref", { ref: REF, shape: "ref" }],
+    ["{ref, 'n@h'}", { ref: REF, shape: atom("n@h") }],
+    ["[alias|ref]", { ref: REF, alias: REF, shape: "alias" }],
+    ["[[alias|alias_ref]|ref]", { ref: REF, alias: ALIAS, shape: "nested" }],
   ] as const;
   const NOT_TAGS =
     "a|pid|{ref}|{ref, 1}|{pid, a}|{ref, a, b}|[alias]|[alias, ref]|[[alias], ref]|#{alias => ref}"
@@ -109,11 +113,16 @@ describe("the form of a message", () => {
     ]),
     ["{'$gen_call', from, a, b}", UNRECOGNIZED],
     ["{'$gen_call', from, {'$stream', pid, 1, a}}", UNRECOGNIZED],
-    ["{'$gen_call', from, {'$stream', alias_ref, 1}}", request(CALL)],
-    ["{'$gen_call', from, {other, alias_ref, 1, a}}", request(CALL)],
+    ["{'$gen_call', from, {'$stream', alias_ref, 1}}", request(CALL, undefined, undefined, "$stream")],
+    ["{'$gen_call', from, {other, alias_ref, 1, a}}", request(CALL, undefined, undefined, "other")],
     ["{'$gen_cast', a}", { operation: CAST }],
     ["{'$gen_cast', a, b}", UNRECOGNIZED],
     ["{'$gen_event', a}", UNRECOGNIZED],
+    ...["producer", "consumer"].map((stage) => [`{'$gen_${stage}', from, a}`, { ...PLAIN, stage: PID }]),
+    ...["from", "{ref, ref}, a", "{pid, a}, a", "{pid, ref, a}, a"].map((rest) => [
+      `{'$gen_producer', ${rest}}`,
+      UNRECOGNIZED,
+    ]),
     ["{'EXIT', pid, a}", { operation: EXIT }],
     ["{'DOWN', ref, process, pid, a}", { operation: EXIT }],
     ...["{'EXIT', pid}", "{'DOWN', pid, a}", "{a, ref, process, pid, a}"].map((text) => [text, PLAIN]),
@@ -121,12 +130,15 @@ describe("the form of a message", () => {
     ["{forward_to_local, a, b}", PLAIN],
     ["{rex, a}", { ...PLAIN, answer: "rex" }],
     ["{rex, a, b}", PLAIN],
-    ["{io_request, pid, ref, a}", request(IO)],
+    [
+      "{io_request, pid, ref, a}",
+      { operation: IO, request: { caller: PID, tag: { ref: REF, shape: "io" } } },
+    ],
     ["{io_request, pid, a, b}", { operation: IO, request: { caller: PID } }],
     ["{io_request, rex, ref, a}", UNRECOGNIZED],
     ["{io_request, ref, ref, a}", UNRECOGNIZED],
     ...["{io_request, pid, ref}", "{a, pid, ref, b}"].map((text) => [text, PLAIN]),
-    ["{io_reply, ref, a}", { ...PLAIN, answer: { ref: REF } }],
+    ["{io_reply, ref, a}", { ...PLAIN, answer: { ref: REF, shape: "io" } }],
     ...[
       "{io_reply, pid, a}",
       "{io_reply, ref}",
@@ -134,7 +146,10 @@ describe("the form of a message", () => {
       "{'$more', ref, a}",
       "{'$more', ref, 1, 2}",
     ].map((text) => [text, PLAIN]),
-    ...["1", "1000"].map((count) => [`{'$more', ref, ${count}}`, { ...PLAIN, more: REF }]),
+    ...["1", "1000"].map((count) => [
+      `{'$more', ref, ${count}}`,
+      { ...PLAIN, more: { alias: REF, count: Number(count) } },
+    ]),
     ["{pid, from, a}", request(INFO)],
     ...["{pid, a, b}", "{pid, from}", "{pid, from, a, b}"].map((text) => [text, PLAIN]),
   ])("%s", (text, form) => {
@@ -169,6 +184,7 @@ describe("a request", () => {
 
   it("whose reply address cannot be read needs spawn, and never runs a function", () => {
     const text = "{'$gen_call', a, b}";
+    expect(judge(text, [grant(["call", "info"])])).toEqual({ what: "unrecognized" });
     expect(judge(text, [grant(["spawn"])])).toBeUndefined();
     expect(judge(text, [grant(["call"])], { operation: CALL, form: readForm(written(text), true) })).toEqual({
       what: "address",
@@ -179,7 +195,12 @@ describe("a request", () => {
   });
 
   const inCast = (text: string, grants: object[] = [CASTS]) => judge(`{'$gen_cast', ${text}}`, grants);
-  const denied = (what: string, name?: string) => ({ what, name, operation: CAST, entry: "entry" });
+  const denied = (what: string, name?: string) => ({
+    what,
+    structs: what === "names" ? [name ?? ""] : undefined,
+    operation: CAST,
+    entry: "entry",
+  });
 
   it.each([
     `[1, 1000, 1.5, 100000000000000000000, a, <<"b">>, <<1:3>>, "text", [a|b], pid, ref, port, #{a => {b}}]`,
@@ -203,16 +224,27 @@ describe("a request", () => {
     ["#{'__struct__' => 1}", undefined],
     ["record", "shapes"],
   ])("may not contain %s unless the entry lists it", (text, name) => {
-    expect(inCast(text)).toEqual(denied("struct", name));
+    expect(inCast(text)).toEqual(denied("names", name));
     const listing = grant(["cast"], { structs: ["Other", "User", "Date", ":shapes"] });
-    expect(inCast(text, [listing])).toEqual(name === undefined ? denied("struct") : undefined);
+    expect(inCast(text, [listing])).toEqual(name === undefined ? denied("names") : undefined);
+  });
+
+  it("is denied with all its unlisted structs, up to a limit", () => {
+    const names = Array.from({ length: 40 }, (_, at) => `User${at}`);
+    const text = `[${["User0", ...names].map((name) => struct(name))}]`;
+    expect(inCast(text)?.structs).toEqual(names.slice(0, 32).map((name) => `Elixir.${name}`));
+  });
+
+  it("of GenStage is a plain message, if its stage belongs to the sender", () => {
+    expect(judge("{'$gen_consumer', {pid, foreign_ref}, []}", [grant(["info"])])).toBeUndefined();
+    expect(judge("{'$gen_producer', {foreign_pid, ref}, a}", [grant(["info"])])).toEqual({ what: "address" });
   });
 
   it("may contain the structs of its own rule and of all routes, but not those of other rules", () => {
     const rule = (operation: string, name: string) => grant([operation], { isRule: true, structs: [name] });
     const grants = [rule("call", "Call"), rule("cast", "Cast"), grant(["call"], { structs: ["Route"] })];
     expect(["Call", "Cast", "Route"].map((name) => inCast(struct(name), grants)?.what)).toEqual([
-      "struct",
+      "names",
       undefined,
       undefined,
     ]);
@@ -224,7 +256,7 @@ describe("a request", () => {
       const withFuns = [grant(["cast"], { funs: true })];
       expect(inCast(fun)).toEqual(denied("fun"));
       expect(inCast(`{${fun}, a}`, withFuns)).toBeUndefined();
-      expect(inCast(`{${fun}, ${struct("User")}}`, withFuns)).toEqual(denied("struct", "Elixir.User"));
+      expect(inCast(`{${fun}, ${struct("User")}}`, withFuns)).toEqual(denied("names", "Elixir.User"));
     },
   );
 
@@ -235,35 +267,28 @@ describe("a request", () => {
   ])("may be nested only so deeply in %s, if it has a struct", (_, wrap) => {
     const atDepth = (depth: number, beside = struct("Decimal")) =>
       judge(`{'$gen_cast', {deep, ${beside}}}`, [CASTS], {}, { deep: nested(depth, wrap) });
-    expect(atDepth(MAX_STRICT_DEPTH - 2)).toBeUndefined();
-    expect(atDepth(MAX_STRICT_DEPTH - 1)).toEqual(denied("size"));
-    expect(atDepth(MAX_STRICT_DEPTH, "a")).toBeUndefined();
+    expect(atDepth(MAX_SEARCHED_DEPTH - 2)).toBeUndefined();
+    expect(atDepth(MAX_SEARCHED_DEPTH - 1)).toEqual(denied("size"));
+    expect(atDepth(MAX_SEARCHED_DEPTH, "a")).toBeUndefined();
   });
 });
 
 describe("an answer", () => {
-  const awaited = { takeAnswer: ({ ref }) => equals(ref, REF) };
+  const taken = (outcome: unknown) => ({ takeAnswer: () => outcome });
 
   it("needs no grant while its call is open, and needs reply or info otherwise", () => {
-    expect(judge(`{ref, ${struct("User")}}`, [], awaited)).toBeUndefined();
-    expect(judge("a", [], { takeAnswer: () => true, isStreaming: () => true })?.what).toBe("operation");
-    expect(judge("{alias_ref, a}", [], awaited)).toEqual({ what: "answer", operation: INFO });
-    expect(judge("{alias_ref, a}", [CASTS], awaited)?.what).toBe("operation");
+    expect(judge(`{ref, ${struct("User")}}`, [], taken({}))).toBeUndefined();
+    expect(judge("a", [], { ...taken({}), isStreaming: () => true })?.what).toBe("operation");
+    expect(judge("{ref, a}", [CASTS])).toEqual({ what: "operation", operation: REPLY });
     for (const operation of ["reply", "info"])
-      expect(judge("{alias_ref, a}", [grant([operation])], awaited)).toBeUndefined();
+      expect(judge("{ref, a}", [grant([operation])], taken("late"))).toBeUndefined();
   });
 
-  it("may contain no fun but Ecto's, unless the grant for replies has funs", () => {
-    const FUN = { what: "fun", operation: REPLY };
-    expect(judge(`{ref, [ecto, ecto_later, record, ${struct("User")}]}`, [], awaited)).toBeUndefined();
-    for (const fun of ["export", "lambda", "ecto_other", "not_ecto"])
-      expect(judge(`{ref, [ecto, ${fun}]}`, [], awaited)).toEqual(FUN);
-    expect(judge("{ref, export}", [grant(["cast"], { funs: true }), grant(["reply"])], awaited)).toEqual(FUN);
-    expect(judge("{ref, export}", [CASTS, grant(["reply"], { funs: true })], awaited)).toBeUndefined();
-  });
-
-  it("is not read at all if it has no fun, so its depth does not matter", () => {
-    expect(judge("{ref, deep}", [], awaited, { deep: nested(MAX_STRICT_DEPTH + 1, tuple) })).toBeUndefined();
+  it("that no call takes is denied for that reason, and not for its content", () => {
+    for (const what of ["late", "misdirected"])
+      for (const grants of [[], [grant(["info"])]])
+        expect(judge(`{ref, ${struct("User")}}`, grants, taken(what))).toEqual({ what });
+    expect(judge("{ref, a}", [grant(["info"])], taken("window"))).toEqual({ what: "window" });
   });
 });
 
@@ -276,8 +301,8 @@ it("a reader may ask for more only while its stream is open", () => {
 it("an exit reason may contain any struct, but a message that imitates one and a function's arguments may not", () => {
   const all = [grant(["exit", "call"])];
   expect(judge(struct("Error"), all, { operation: EXIT })).toBeUndefined();
-  expect(judge(`{'EXIT', pid, ${struct("Error")}}`, all)?.what).toBe("struct");
-  expect(judge(`[${struct("Error")}]`, all, { operation: CALL })?.what).toBe("struct");
+  expect(judge(`{'EXIT', pid, ${struct("Error")}}`, all)?.what).toBe("names");
+  expect(judge(`[${struct("Error")}]`, all, { operation: CALL })?.what).toBe("names");
 });
 
 describe("a broadcast", () => {
@@ -311,7 +336,12 @@ describe("a broadcast", () => {
 
   it("needs one entry that lists its topic", () => {
     const entries = [{}, { exceptTopics: ["a"] }, { topics: ["users:*"] }];
-    expect(send(message(), entries)).toEqual({ what: "topic", entry: "groups[0]" });
+    expect(send(message(), entries)).toMatchObject({ what: "topic", entry: "groups[1]", topic: "orders:1" });
+    expect(send(message(), entries.slice(2))).toEqual({
+      what: "topic",
+      entry: "groups[0]",
+      topic: "orders:1",
+    });
     expect(send(message(), [...entries, ORDERS])).toBeUndefined();
   });
 
@@ -322,15 +352,19 @@ describe("a broadcast", () => {
       { ...ORDERS, dispatchers: ["Phoenix.PubSub", "Mine"], operations: ["cast"], structs: ["User"] },
     ];
     for (const [text, denial] of [
-      [message("a", undefined, "'Elixir.Mine'"), { what: "dispatcher", name: "Elixir.Mine", entry }],
+      [
+        message("a", undefined, "'Elixir.Mine'"),
+        { what: "names", dispatcher: "Elixir.Mine", operation: INFO, entry },
+      ],
       [message("{'$gen_cast', a}"), { what: "payload", operation: CAST, entry }],
-      [message(struct("User")), { what: "struct", name: "Elixir.User", operation: INFO, entry }],
+      [message(struct("User")), { what: "names", structs: ["Elixir.User"], operation: INFO, entry }],
     ]) {
-      expect(send(text)).toEqual(denial);
+      expect(send(text)).toEqual({ ...denial, topic: "orders:1" });
       expect(send(text, wider)).toBeUndefined();
     }
-    expect(send(message("a", undefined, "1"), [{ ...ORDERS, dispatchers: ["*"] }])).toEqual({
-      what: "dispatcher",
+    expect(send(message("a", undefined, "1"), [{ ...ORDERS, dispatchers: ["*"] }])).toMatchObject({
+      what: "names",
+      dispatcher: "",
       entry,
     });
   });
@@ -341,7 +375,8 @@ describe("a broadcast", () => {
     expect(send(message("{foreign_pid, a}"))).toBeUndefined();
     expect(
       send(message("{'$gen_call', {foreign_pid, ref}, a}"), [{ ...ORDERS, operations: ["call"] }]),
-    ).toEqual({ what: "address" });
+    ).toEqual({ what: "address", topic: "orders:1" });
+    expect(send(message("{'$gen_consumer', from, []}"))?.what).toBe("unrecognized");
   });
 });
 
@@ -362,6 +397,6 @@ it("a request with too many terms is denied", () => {
     body.copy(bytes, 0, bytes.length);
     return judge("a", [grant(["info"])], { body });
   };
-  expect(withTerms(MAX_STRICT_TERMS)).toBeUndefined();
-  expect(withTerms(MAX_STRICT_TERMS + 1)?.what).toBe("size");
+  expect(withTerms(MAX_SEARCHED_TERMS)).toBeUndefined();
+  expect(withTerms(MAX_SEARCHED_TERMS + 1)?.what).toBe("size");
 });

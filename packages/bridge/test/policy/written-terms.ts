@@ -14,6 +14,7 @@ import {
   Tuple,
   tuple,
 } from "@isthmus/etf";
+import { ANY_TARGET, CopiedTerm } from "../../src/router/copied-term.ts";
 
 export const PID = new Pid(atom("a1@h"), 90, 0, 5);
 export const REF = new Reference(atom("a1@h"), 5, [1, 2, 3]);
@@ -75,6 +76,16 @@ function filled(term: Term, more: Record<string, Term>): Term {
 /** Writes a term in Erlang's syntax, with {@link STAND_INS} for what has no literal. */
 export function written(text: string, more: Record<string, Term> = {}): TermWriter {
   const out = new TermWriter();
-  out.term(filled(parseTerm(text), more));
+  out.term(termOf(text, more));
   return out;
+}
+
+export function termOf(text: string, more: Record<string, Term> = {}): Term {
+  return filled(parseTerm(text), more);
+}
+
+/** The router's copy of a term, with its atoms written out. */
+export function copied(term: Term): CopiedTerm {
+  const bytes = encode(term);
+  return CopiedTerm.unchanged().copyInFull({ bytes }, 1, bytes.length, ANY_TARGET);
 }

@@ -1,0 +1,132 @@
+// What becomes of failures and funs under the strict boundary.
+import { atom, decode, ExportFun, inspectTerm, type Term, tuple } from "@isthmus/etf";
+import { describe, expect, it } from "vitest";
+import { modulePatterns } from "../../src/plan/grants.ts";
+import { buildFailure, judgeAnswer } from "../../src/policy/answers.ts";
+import { MAX_SEARCHED_DEPTH } from "../../src/policy/canonical-term.ts";
+import { copied, termOf } from "./written-terms.ts";
+
+const exportOf = (module: string, name: string) => new ExportFun(atom(module), atom(name), 1);
+const TERMS = {
+  ecto: exportOf("Elixir.Ecto.Type", "empty_trimmed_string?"),
+  ecto_later: exportOf("Elixir.Ecto.Type", "empty_trimmed?"),
+  ecto_other: exportOf("Elixir.Ecto.Type", "cast"),
+  not_ecto: exportOf("os", "empty_trimmed?"),
+  removed: Buffer.from("#Function<removed>"),
+  deep: Array.from({ length: MAX_SEARCHED_DEPTH }).reduce<Term>((inner) => tuple(inner), 1),
+};
+const exception = (name: string, message = "secret") =>
+  `#{'__struct__' => 'Elixir.${name}', '__exception__' => true, message => <<"${message}">>}`;
+const STACK = `[{'Elixir.Carts', add, [secret, lambda], [{file, "a"}, {line, 7}]}, {m, f, 1, []}]`;
+const [KEY_ERROR, BUILT] = [exception("KeyError"), exception("RuntimeError", "KeyError")];
+const shown = (text: string) => inspectTerm(termOf(text, TERMS));
+
+function cross(text: string, facts: object = {}) {
+  const body = copied(termOf(text, TERMS));
+  const answer = {
+    body,
+    position: "reason",
+    callee: "function",
+    isFromBridge: false,
+    allowsFuns: () => false,
+    exceptions: () => modulePatterns(["Listed"]),
+    ...facts,
+  };
+  const failure = buildFailure(answer);
+  const denial = judgeAnswer(answer);
+  return { failure, denial, arrives: inspectTerm(decode(Buffer.concat([Buffer.of(131), body.out.take()]))) };
+}
+
+describe("a function's failure", () => {
+  const ERRORS = [
+    ["function_clause", "function_clause"],
+    ["{badmatch, secret}", "badmatch"],
+    ["{{own, secret}, 1}", "own"],
+    ['<<"secret">>', "error"],
+    ["#{'__struct__' => 'Elixir.Listed'}", "error"],
+    [KEY_ERROR, BUILT],
+    [exception("RuntimeError", "Secret"), exception("RuntimeError", "RuntimeError")],
+    [exception("Listed"), exception("Listed")],
+  ];
+  const EXITS = [
+    ["normal", "normal"],
+    ["{shutdown, [closed]}", "{shutdown, [closed]}"],
+    ["{bad_return_value, secret}", "{bad_return_value, []}"],
+    [`{{function_clause, ${STACK}}, {gen_server, call, [pid, 1]}}`, "{function_clause, []}"],
+    [`{shutdown, ${KEY_ERROR}}`, "{shutdown, []}"],
+    [KEY_ERROR, BUILT],
+  ];
+  const rex = (reason: string, label = "badrpc") => `{[alias|ref], {${label}, {'EXIT', ${reason}}}}`;
+  const REPLY = { position: "reply" };
+
+  it.each([
+    ...ERRORS.map(([sent, built]) => [`{ref, error, ${sent}, ${STACK}}`, `{ref, error, ${built}, []}`, {}]),
+    ...ERRORS.map(([sent, built]) => [rex(`{${sent}, ${STACK}}`), rex(`{${built}, []}`), REPLY]),
+    ...EXITS.map(([sent, built]) => [`{ref, exit, ${sent}}`, `{ref, exit, ${built}}`, {}]),
+    ...EXITS.map(([sent, built]) => [sent, built, {}]),
+    ...EXITS.map(([sent, built]) => [rex(sent), rex(built), REPLY]),
+    [`{ref, throw, ${exception("Listed")}}`, "{ref, error, nocatch, []}", {}],
+    ["{{own, tag}, throw, secret}", "{{own, tag}, error, nocatch, []}", {}],
+    ["{ref, throw, secret}", "{ref, error, nocatch, []}", { callee: "unknown" }],
+    ["{ref, error, {erpc, secret}}", "{ref, error, erpc, []}", {}],
+    [`{ref, return, 1, ${STACK}}`, "{error, []}", {}],
+    [rex("{{own, secret}, []}", "'$badrpc'"), rex("{own, []}"), { ...REPLY, callee: "server" }],
+  ])("%s becomes %s, which a second bridge keeps", (sent, built, facts) => {
+    expect(cross(sent, facts).arrives).toBe(shown(built));
+    expect(cross(built, { ...facts, isFromBridge: true }).arrives).toBe(shown(built));
+  });
+
+  it("is built even if it is too large to read", () => {
+    expect(cross(`{ref, error, {badmatch, huge}, ${STACK}}`).arrives).toBe(
+      shown("{ref, error, badmatch, []}"),
+    );
+  });
+
+  it("keeps no message from an older bridge", () => {
+    expect(cross(exception("RuntimeError", "A secret"), { isFromBridge: true }).arrives).toBe(
+      shown(exception("RuntimeError", "RuntimeError")),
+    );
+    expect(cross(exception("KeyError", "Secret"), { isFromBridge: true }).arrives).toBe(shown(BUILT));
+  });
+
+  it.each([
+    [`{ref, return, {${KEY_ERROR}, [{m, f, 1, []}]}}`, {}],
+    ["{own, throw, 1}", { callee: "server" }],
+    [rex(KEY_ERROR), { ...REPLY, callee: "server" }],
+    [rex(KEY_ERROR, "other"), REPLY],
+    ["{ref, {badrpc, {other, {badmatch, 1}}}}", REPLY],
+  ])("is not seen in %s", (text, facts) => {
+    expect(cross(text, facts)).toEqual({ arrives: shown(text) });
+  });
+
+  it.each([
+    [`{ref, error, ${KEY_ERROR}, ${STACK}}`, "error KeyError", "Carts:add/2, line 7"],
+    ["{ref, error, {badmatch, {a, b, 1, []}}, [{m, f, 1, []}]}", "error badmatch", "m:f/1"],
+    [`{ref, exit, {{badarg, ${STACK}}, 1}}`, "exit badarg", "Carts:add/2, line 7"],
+    [`{ref, throw, ${STACK}}`, "throw nocatch", undefined],
+    ["{timeout, {m, f, []}}", "exit timeout", undefined],
+  ])("%s is logged without its values", (text, kind, at) => {
+    expect(cross(text).failure).toEqual({ kind, at });
+  });
+});
+
+describe("a fun in an answer", () => {
+  const reply = (text: string, facts = {}) =>
+    cross(`{ref, ${text}}`, { position: "reply", ...facts }).arrives;
+
+  it("becomes a placeholder, unless it is Ecto's default or a rule allows it", () => {
+    expect(reply("[ecto, export, #{a => {lambda}}, ecto_later, ecto_other | not_ecto]")).toBe(
+      shown("{ref, [ecto, removed, #{a => {removed}}, ecto_later, removed | removed]}"),
+    );
+    expect(reply("export", { allowsFuns: () => true })).toBe(shown("{ref, export}"));
+    expect(reply("ecto", { untrusted: { atoms: new Set(), structs: [], maxBytes: 1000 } })).toBe(
+      shown("{ref, removed}"),
+    );
+  });
+
+  it("gets the answer denied inside a key, or beside too many levels", () => {
+    expect(() => reply("#{{export} => 1}")).toThrow("inside a map's key");
+    expect(() => reply("{export, deep}")).toThrow("too large");
+    expect(() => reply("deep")).not.toThrow();
+  });
+});

@@ -1,0 +1,126 @@
+// The promise: whatever another cluster sends, no function that it names runs on our nodes, and under `strict` no throw changes a
+// caller's state. If that cluster is untrusted, our nodes never even learn an atom that it has made up.
+// `partner.exs` generates the terms, and `home.exs` uses them as an ordinary Elixir application would.
+import { execFileSync } from "node:child_process";
+import { dirname } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { BridgeCommands } from "../e2e/bridge-command.ts";
+import { Clusters } from "../groups/clusters.ts";
+import type { Beam } from "../support/beam.ts";
+import { freePort } from "../support/epmd.ts";
+import { isNightly } from "../support/nightly.ts";
+import { eachOtp, type Otp } from "../support/peers.ts";
+
+const FIRST = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
+const SEEDS = `lists:seq(${FIRST}, ${FIRST + (isNightly ? 5000 : 500)})`;
+const LONG = { timeoutMs: 170_000 };
+/** The more of the generator's atoms are listed, the more of its terms arrive. */
+const ATOMS =
+  "cancel, badarg, badmatch, undef, shutdown, file, line, column, module, function, cause, reason";
+const ENTRIES = `routes:
+  - { from: partner, to: home, name: Home, nodes: "home*", operations: [call, cast, info] }
+  - { from: partner, to: home, function: Home.run/1, nodes: "home*", operations: [call, cast] }
+  - { from: home, to: partner, name: Partner, nodes: "partner*" }
+  - { from: home, to: partner, function: Partner.run/1, nodes: "partner*" }
+groups:
+  - { from: partner, to: home, phoenix_pubsub: App.PubSub, topics: [orders] }
+  - { from: home, to: partner, phoenix_pubsub: App.PubSub, topics: [orders] }
+admin: { listen: { port: 0 } }
+`;
+
+let clusters: Clusters;
+let commands: BridgeCommands;
+beforeEach(() => {
+  clusters = new Clusters();
+  commands = new BridgeCommands();
+});
+afterEach(async () => {
+  await commands.stop();
+  await clusters.stop();
+});
+
+function elixirLibraries({ erl }: Otp): string {
+  const env = { ...process.env, PATH: `${dirname(erl)}:${process.env["PATH"]}`, LC_ALL: "C.UTF-8" };
+  return dirname(
+    execFileSync("elixir", ["-e", "IO.write(:code.lib_dir(:elixir))"], { encoding: "utf8", env }),
+  );
+}
+
+async function elixirNode(id: string, { otp }: Otp, libraries: string): Promise<Beam> {
+  const beam = await clusters.beam(id, otp, ["-pa", `${libraries}/elixir/ebin`, `${libraries}/logger/ebin`]);
+  const script = fileURLToPath(new URL(`${id}.exs`, import.meta.url));
+  await beam.eval(
+    `{ok, _} = application:ensure_all_started(logger), 'Elixir.Code':eval_file(<<"${script}">>), ok`,
+    LONG,
+  );
+  return beam;
+}
+
+/** With two sites, the partner's own bridge guards as little as a bridge can. */
+async function startBridges(sites: number, boundary: string, nodes: Record<string, Beam>): Promise<void> {
+  const file = async (boundary: string): Promise<string> => {
+    const keys = boundary === "untrusted" ? { partner: `untrusted: true, atoms: [${ATOMS}], ` } : {};
+    let text = `boundary: ${boundary === "untrusted" ? "strict" : boundary}\n${ENTRIES}clusters:\n`;
+    for (const [id, { node }] of Object.entries(nodes))
+      text += `  ${id}: { ${sites === 2 ? `site: ${id}, ` : ""}${keys[id] ?? ""}node: bridge@127.0.0.1, cookie: cookie_of_${id}, listen: { host: 127.0.0.1 }, epmd: { port: ${await clusters.epmdPort(id)} }, discovery: { hosts: [${node}] } }\n`;
+    return text;
+  };
+  if (sites === 1) return void (await commands.run("isthmus.yaml", await file(boundary)));
+  const [port, secret] = [await freePort(), "a-secret-that-both-sites-have"];
+  const both = `sites: { partner: { secret: ${secret} }, home: { secret: ${secret}, connect: "ws://127.0.0.1:${port}/trunk" } }`;
+  await commands.run(
+    "home.yaml",
+    `${await file(boundary)}trunk: { site: home, listen: { host: 127.0.0.1, port: ${port} }, ${both} }`,
+  );
+  await commands.run("partner.yaml", `${await file("standard")}trunk: { site: partner, ${both} }`);
+}
+
+eachOtp(
+  "generated requests, answers and failures",
+  (otp) => {
+    let libraries: string | undefined;
+
+    it.each(
+      [
+        ["standard", 1],
+        ["strict", 1],
+        ["strict", 2],
+        ["untrusted", 1],
+        ["untrusted", 2],
+        // The full check gives each release every other setting.
+      ].filter((_, at) => isNightly || at % 2 === Number(otp.otp === 25)),
+    )("run no code with the boundary %s and %d site(s)", async (boundary, sites) => {
+      libraries ??= elixirLibraries(otp);
+      const [home, partner] = await Promise.all(
+        ["home", "partner"].map((id) => elixirNode(id, otp, libraries!)),
+      );
+      await home.eval("'Elixir.Home':setup(), isthmus_pubsub:start(['Elixir.Home'])");
+      const guarded = boundary === "standard" ? "Tolerated" : "Canary";
+      await partner.eval(`'Elixir.Partner':setup('Elixir.${guarded}'), isthmus_pubsub:start([])`);
+      await startBridges(sites, boundary, { home, partner });
+      await expect
+        .poll(() => home.eval("rpc:call('bridge@127.0.0.1', 'Elixir.Partner', run, [0])"))
+        .toBe("ok");
+      await expect
+        .poll(() => partner.eval("is_pid(catch gen_server:call({'Elixir.Home', 'bridge@127.0.0.1'}, 0))"))
+        .toBe("true");
+
+      await home.eval(`'Elixir.Home':call_all(${SEEDS})`, LONG);
+      expect(await partner.eval(`'Elixir.Partner':send_all(${SEEDS})`, LONG)).toBe("true");
+      await home.eval("gen_server:call('Elixir.Home', 0, infinity), 'Elixir.Logger':flush()", LONG);
+
+      const count = async (event: string) => Number(await home.eval(`'Elixir.Home':count(${event})`));
+      expect.soft(await home.eval("'Elixir.Home':ran()"), `the first seed is ${FIRST}`).toBe("[]");
+      if (boundary !== "standard") expect.soft(await count("state_replaced")).toBe(0);
+      const learned = await home.eval("'Elixir.Home':learned()");
+      if (boundary === "untrusted") expect.soft(learned).toBe("[]");
+      else expect(learned).toContain("made_up");
+      // A bridge that denied everything would keep the promise too.
+      expect(await count("answers")).toBeGreaterThan(0);
+      expect(await count("requests")).toBeGreaterThan(0);
+      expect(home.output).toContain("terminating");
+    });
+  },
+  [25, 29],
+);
