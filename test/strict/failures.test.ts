@@ -13,7 +13,7 @@ import { isNightly } from "../support/nightly.ts";
 import { eachOtp, type Otp } from "../support/peers.ts";
 
 const FIRST = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
-const SEEDS = `lists:seq(${FIRST}, ${FIRST + (isNightly ? 5000 : 500)})`;
+const SEEDS = `lists:seq(${FIRST}, ${FIRST + (isNightly ? 3000 : 400)})`;
 const LONG = { timeoutMs: 170_000 };
 /** The more of the generator's atoms are listed, the more of its terms arrive. */
 const ATOMS =

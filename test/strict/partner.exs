@@ -92,7 +92,9 @@ defmodule Partner do
   def run(seed) do
     start(seed, Tolerated)
     way = pick([:return, :exit, :signal, :throw, :throw, :error, :error])
-    if way in [:throw, :error], do: Process.put(:struct, :persistent_term.get(:guarded))
+    # Behind a standard bridge, `block_call` returns what is thrown. `Home` makes such a call for these seeds.
+    if way == :error or (way == :throw and rem(seed, 5) != 2),
+      do: Process.put(:struct, :persistent_term.get(:guarded))
 
     case way do
       :return -> {:error, term(:reason)}

@@ -66,6 +66,7 @@ describe("a function's failure", () => {
     ...EXITS.map(([sent, built]) => [sent, built, {}]),
     ...EXITS.map(([sent, built]) => [rex(sent), rex(built), REPLY]),
     [`{ref, throw, ${exception("Listed")}}`, "{ref, error, nocatch, []}", {}],
+    [rex("{{own, secret}, [{lambda, 256, []}]}"), rex("{own, []}"), REPLY],
     ["{{own, tag}, throw, secret}", "{{own, tag}, error, nocatch, []}", {}],
     ["{ref, throw, secret}", "{ref, error, nocatch, []}", { callee: "unknown" }],
     ["{ref, error, {erpc, secret}}", "{ref, error, erpc, []}", {}],
