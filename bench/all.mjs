@@ -30,7 +30,8 @@ if (unknown.length > 0) {
 
 const started = Date.now();
 for (const { page, marker, name, own } of parts) {
-  if (names.length > 0 && !names.includes(name)) continue;
+  // The comparison with HTTP needs libraries that are not in the repository, so it runs only if it is named.
+  if (names.length > 0 ? !names.includes(name) : name === "http") continue;
   console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
   const table = run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
   if (table !== undefined) writeTable(page, marker, table);

@@ -1,7 +1,7 @@
 %% The BEAM nodes of the benchmarks, which measure.mjs starts. A `source` reads commands from its input and sends messages.
 %% A `sink` answers them. A `relay` links two clusters in plain Erlang, for comparison with the bridge.
 -module(isthmus_bench).
--export([sink/0, source/0, relay/0]).
+-export([sink/0, source/0, relay/0, echo/1]).
 
 -define(PUBSUB, 'Elixir.Phoenix.PubSub').
 -define(ADAPTER, 'Elixir.Bench.Adapter').
@@ -35,6 +35,10 @@ sink() ->
 
 %% Stands in for the worker of a Phoenix.PubSub whose only subscriber is `bench`.
 dispatch() -> receive {forward_to_local, _, Payload, _} -> bench ! Payload end, dispatch().
+
+%% The exported function.
+-spec echo(Term) -> Term.
+echo(Term) -> Term.
 
 service(I) -> list_to_atom("service" ++ integer_to_list(I)).
 
@@ -139,9 +143,13 @@ measure("encode", [File], Us, []) ->
 measure("decode", [File], Us, []) ->
     {ok, Bytes} = file:read_file(File),
     repeat(fun() -> binary_to_term(Bytes) end, Us);
-measure("call", [Node], Us, [Callers | Size]) ->
-    {Start, Term, To} = {now_us(), term(Size), {bench, list_to_atom(Node)}},
-    Caller = fun() -> exit({done, calls(To, Term, Start, Start + Us, [])}) end,
+measure(Kind, [Name], Us, [Callers | Size]) when Kind =:= "call"; Kind =:= "function" ->
+    {Start, Term, Node} = {now_us(), term(Size), list_to_atom(Name)},
+    Call = case Kind of
+        "call" -> fun() -> gen_server:call({bench, Node}, Term, infinity) end;
+        "function" -> fun() -> erpc:call(Node, ?MODULE, echo, [Term]) end
+    end,
+    Caller = fun() -> exit({done, calls(Call, Term, Start, Start + Us, [])}) end,
     Refs = [element(2, spawn_monitor(Caller)) || _ <- lists:seq(1, Callers)],
     figures(Start, lists:append([receive {'DOWN', Ref, _, _, {done, Times}} -> Times end || Ref <- Refs]));
 measure("broadcasts", [Node], Us, Size) ->
@@ -238,10 +246,10 @@ answers(Ask, Term, Window, Last, End, Times) ->
     end.
 
 calls(_, _, Last, End, Times) when Last >= End -> Times;
-calls(To, Term, Last, End, Times) ->
-    Term = gen_server:call(To, Term, infinity),
+calls(Call, Term, Last, End, Times) ->
+    Term = Call(),
     Now = now_us(),
-    calls(To, Term, Now, End, [Now - Last | Times]).
+    calls(Call, Term, Now, End, [Now - Last | Times]).
 
 figures(Start, Times) ->
     {Took, Count, Sorted} = {now_us() - Start, length(Times), lists:sort(Times)},

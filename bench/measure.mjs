@@ -30,6 +30,7 @@ const PACKAGES = {
   erl: "erlang-base",
   erlc: "erlang-base",
   elixir: "elixir",
+  nginx: "nginx-light",
   taskset: "util-linux",
   gcc: "gcc libc6-dev",
   erl_interface: "erlang-dev",
@@ -111,6 +112,19 @@ export function cluster(id, name, hosts = [`${id}1@${HOST}`]) {
     discovery: { hosts },
   };
 }
+
+/** The entries that the manual recommends, for the sink's server and function. */
+export const RECOMMENDED = {
+  routes: [
+    { from: "a", to: "b", name: "bench", nodes: "b*" },
+    { from: "a", to: "b", function: "isthmus_bench:echo/1", nodes: "b*" },
+  ],
+  // The nodes use plain messages to find each other and to count what has arrived.
+  policy: [
+    { action: "allow", from: "a", to: "b", names: "bench", operations: "info" },
+    { action: "allow", from: "b", to: "a", pid: true, operations: "info" },
+  ],
+};
 
 const packs = new Map();
 /** Returns the path of a file in the packed `isthmus` of the given checkout, or of this one. */
