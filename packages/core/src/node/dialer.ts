@@ -1,4 +1,4 @@
-import { FLAG, type LocalSide } from "@isthmus/dist-handshake";
+import { type Cookie, FLAG, type LocalSide } from "@isthmus/dist-handshake";
 import { isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
@@ -76,7 +76,7 @@ export class Dialer {
   ): Promise<Dialled> {
     const local = this.#local();
     const nameless = { ...local, name: host, creation: 0, flags: local.flags | FLAG.NAME_ME };
-    const dialed = await dialNode(peer, nameless, this.#options(), attempt);
+    const dialed = await dialWithEachCookie(peer, nameless, this.#options(), attempt);
     this.#namer = peer;
     this.#options().onNamed(dialed.outcome.localName, dialed.outcome.localCreation);
     return dialed;
@@ -89,7 +89,7 @@ export class Dialer {
   async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
     const dial = (replaces: () => boolean): Promise<Dialled> =>
-      dialNode(peer, this.#local(), { ...options, replaces }, attempt);
+      dialWithEachCookie(peer, this.#local(), { ...options, replaces }, attempt);
     const { replaces } = options;
     if (replaces !== undefined) return await dial(() => replaces(peer));
     try {
@@ -106,6 +106,25 @@ export class Dialer {
         `${peer} is already connected to another node named ${options.name}. Stop the other node with that name, or rename this node.`,
         { context: { node: peer, name: options.name } },
       );
+    }
+  }
+}
+
+/** A handshake can offer only one cookie, and while a cookie is being replaced we cannot know which one the peer has. */
+async function dialWithEachCookie(
+  peer: string,
+  local: LocalSide,
+  options: DialOptions,
+  attempt: Attempt,
+): Promise<Dialled> {
+  const all = (): readonly Cookie[] =>
+    typeof local.cookies === "function" ? local.cookies(peer) : local.cookies;
+  for (let first = 0; ; first++) {
+    try {
+      return await dialNode(peer, { ...local, cookies: () => all().slice(first) }, options, attempt);
+    } catch (error) {
+      if (!isIsthmusError(error) || error.code !== "HANDSHAKE_COOKIE_REJECTED" || first + 1 >= all().length)
+        throw error;
     }
   }
 }
