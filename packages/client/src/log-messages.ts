@@ -16,4 +16,9 @@ export const CLIENT_LOG = {
       "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",
     advice: "Reload your state in the `onGap` callback.",
   },
+  "topics not forwarded": {
+    meaning:
+      "A bridge's file does not list the topics of some running subscriptions. They get a gap when it lists them again.",
+    advice: "Add the topics to the PubSub's entry in the file of every bridge.",
+  },
 } satisfies LogFacts;
