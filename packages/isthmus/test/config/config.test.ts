@@ -344,7 +344,7 @@ describe("problems", () => {
     [
       "a key far from all others",
       small("cookie: abc", "cookie: abc\n    colour: red"),
-      "5:5 clusters.shop.colour: is not a key here. Use one of node, cookie, listen, epmd, tls, discovery, tick_time.",
+      "5:5 clusters.shop.colour: is not a key here. Use one of node, cookie, clients, listen, epmd, tls, discovery, tick_time",
     ],
     [
       "a key that belongs one level deeper",

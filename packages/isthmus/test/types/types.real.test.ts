@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { command } from "../../../../test/e2e/bridge-command.ts";
 import { startBeam } from "../../../../test/support/beam.ts";
 import { startEpmd } from "../../../../test/support/epmd.ts";
 import { askNode } from "../../src/running-node.ts";
@@ -51,6 +52,28 @@ function compile(files: Readonly<Record<string, string>>): string {
   const tsc = join(root, "node_modules/typescript/bin/tsc");
   return spawnSync(process.execPath, [tsc, "-p", folder], { encoding: "utf8" }).stdout;
 }
+
+it("with the bridge's file, offers only what its clients may call", () => {
+  const file = join(folder, "isthmus.yaml");
+  writeFileSync(
+    file,
+    `clusters:
+  web: { node: to_shop@127.0.0.1, cookie: [{ file: missing }, "\${NOT_SET}"], clients: true }
+  staff: { node: for_staff@127.0.0.1, cookie: the-cookie-of-the-staff }
+  shop: { node: to_web@127.0.0.1, cookie: the-cookie-of-the-shop }
+routes:
+  - { from: web, to: shop, function: MyApp.Catalog.price/1, node: shop1@127.0.0.1 }
+  - { from: web, to: shop, function: "MyApp.Catalog.s*", node: shop1@127.0.0.1 }
+  - { from: staff, to: shop, function: MyApp.Catalog.basket/0, node: shop1@127.0.0.1 }
+policy:
+  - { action: deny, from: web, rpc: MyApp.Catalog.search/2 }
+`,
+  );
+  const text = execFileSync(process.execPath, [command, "types", ebin, "--config", file], {
+    encoding: "utf8",
+  });
+  expect(text.match(/(?<=^ {4})\w+(?=: \()/gm)).toEqual(["price", "schema", "stock"]);
+});
 
 it("generates TypeScript for an Elixir application", async () => {
   const { text, without } = await generateTypes(beamFiles([ebin], []), "elixir");
