@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { start } from "../e2e/bridge-command.ts";
-import { PAGE, WEB_COOKIE, Web } from "./web.ts";
+import { FILE, PAGE, WEB_COOKIE, Web } from "./web.ts";
 
 const BRIDGE = "to_shop@127.0.0.1";
 const CLIENT = fileURLToPath(new URL("../../packages/client/dist/index.js", import.meta.url));
@@ -34,11 +34,15 @@ async function program() {
 it("the page's program calls, serves, broadcasts and subscribes, and only System.cmd is denied", async () => {
   const bridge = await web.bridge();
   const started = await program();
-  expect(started.output).toMatch(/^ADA\n0\n.*undefined.*The bridge may have denied the call/s);
+  expect(started.output).toMatch(
+    /^ADA\n%{"item" => "book"}\n.*undefined.*The bridge may have denied the call/s,
+  );
   await broadcast('"a book"');
   await expect.poll(() => started.output).toContain("a book");
   await expect.poll(() => web.elixir("GenServer.call(MyApp.Carts, :count)")).toBe(1);
-  expect(await web.elixir("Isthmus.Worker.call(MyApp.Worker, {:double, 21}, 60_000)")).toBe(42);
+  expect(
+    await web.elixir("Isthmus.Worker.call(MyApp.Worker, {:double, 21}, json: true, timeout: 60_000)"),
+  ).toBe(42);
   expect(bridge.output.match(/signal denied/g)).toHaveLength(1);
 });
 
@@ -62,8 +66,44 @@ it("a worker streams, and drains without failing a call", async () => {
   expect(sums).toEqual([5050]);
 });
 
+it("an untrusted worker's errors reach their caller, and a call that it is too busy for goes to another", async () => {
+  await web.bridge();
+  await using shop = await connect();
+  await using other = await connect();
+  let release: ((value: number) => void) | undefined;
+  const handlers = {
+    fail: () => Promise.reject(new RangeError("too far")),
+    hold: () =>
+      new Promise((resolve) => {
+        release = resolve;
+      }),
+  };
+  await shop.serve("MyApp.Worker", handlers, { concurrency: 1, maxQueued: 0 });
+  const failure = `{:error, error} = Isthmus.Worker.try_call(MyApp.Worker, :fail, json: true, timeout: 60_000)
+    Exception.message(error)`;
+  expect(await web.elixir(failure)).toContain("too far");
+  const held = web.elixir(
+    "GenServer.call(hd(:pg.get_members(:isthmus_workers, MyApp.Worker)), :hold, 120_000)",
+  );
+  await expect.poll(() => release).toBeDefined();
+  await other.serve("MyApp.Worker", { who: () => "other" });
+  await expect.poll(() => web.elixir("length(:pg.get_members(:isthmus_workers, MyApp.Worker))")).toBe(2);
+  const call = "Isthmus.Worker.call(MyApp.Worker, :who, json: true, timeout: 60_000)";
+  expect(await web.elixir(`Enum.uniq(for _ <- 1..20, do: ${call})`)).toEqual(["other"]);
+  release!(1);
+  expect(await held).toBe(1);
+});
+
+// ---- the old way, for a cluster without `clients: true`
+
+const OLD_FILE = FILE.replaceAll(/^ +(clients|untrusted|atoms):.*\n/gm, "").replace(
+  "routes:\n",
+  '$&  - { from: web, to: shop, name: MyApp.Carts, nodes: "shop*" }\n',
+);
+const oldBridge = (member?: string) => web.bridge(member, OLD_FILE);
+
 it("a client's groups for every pool size are not reported as a larger pool", async () => {
-  const bridge = await web.bridge();
+  const bridge = await oldBridge();
   await using shop = await connect();
   await shop.subscribe("MyApp.PubSub", "orders:new").ready();
   const { text } = await bridge.get("/status");
@@ -72,7 +112,7 @@ it("a client's groups for every pool size are not reported as a larger pool", as
 });
 
 it("errors say what the bridge does not forward", async () => {
-  await web.bridge();
+  await oldBridge();
   await using shop = await connect();
   await expect(shop.server("MyApp.Secrets").call("get")).rejects.toThrow(
     "The bridge may have denied the call",
@@ -86,7 +126,7 @@ it("errors say what the bridge does not forward", async () => {
 });
 
 it("a frozen subscriber does not hold up Elixir's broadcasts, and gets a gap", async () => {
-  await web.bridge();
+  await oldBridge();
   const started = await program();
   started.signal("SIGSTOP");
   // These are 200 MB, so the loop ends only if the bridge keeps reading.
@@ -99,7 +139,7 @@ it("a frozen subscriber does not hold up Elixir's broadcasts, and gets a gap", a
 });
 
 it("a loop that falls behind gets a gap instead of an error", async () => {
-  await web.bridge();
+  await oldBridge();
   await using shop = await connect();
   const seen: unknown[] = [];
   const orders = shop.subscribe("MyApp.PubSub", "orders:new", {
@@ -117,7 +157,7 @@ it("a loop that falls behind gets a gap instead of an error", async () => {
 });
 
 it("a subscriber gets a gap when the bridge loses an Elixir node", async () => {
-  await web.bridge();
+  await oldBridge();
   const started = await program();
   await web.elixir('Node.disconnect(:"to_web@127.0.0.1")');
   await expect.poll(() => started.output).toContain("reload the orders");
@@ -126,7 +166,7 @@ it("a subscriber gets a gap when the bridge loses an Elixir node", async () => {
 });
 
 it("behind a pool, calls move away from a bridge that drains, and a subscription outlives one that crashes", async () => {
-  const [a, b] = [await web.bridge("a"), await web.bridge("b"), await web.bridge("c")];
+  const [a, b] = [await oldBridge("a"), await oldBridge("b"), await oldBridge("c")];
   await using shop = await connect(["a", "b", "c"].map((name) => `to_shop_${name}@127.0.0.1`));
   await expect.poll(() => shop.status().nodes.every(({ isConnected }) => isConnected)).toBe(true);
   const seen: unknown[] = [];
@@ -158,7 +198,7 @@ it("behind a pool, calls move away from a bridge that drains, and a subscription
 });
 
 it("a client cannot take the name of another one that is running", async () => {
-  await web.bridge();
+  await oldBridge();
   await using first = await connect();
   const second = web.nodes.connect(BRIDGE, { name: first.status().name, cookie: WEB_COOKIE, logger: quiet });
   await expect(second).rejects.toMatchObject({ code: "NODE_NAME_TAKEN" });

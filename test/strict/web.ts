@@ -8,6 +8,7 @@ import { until } from "../support/until.ts";
 export const SHOP = "shop1@127.0.0.1";
 export const WEB_COOKIE = "the-cookie-of-the-web";
 export const PAGE = readFileSync(new URL("../../docs/web-servers.md", import.meta.url), "utf8");
+export const FILE = /```yaml\n([\s\S]*?)```/.exec(PAGE)![1]!;
 
 export class Web {
   readonly nodes: ElixirNodes;
@@ -28,8 +29,7 @@ export class Web {
   }
 
   /** @param member the bridge's name in a pool */
-  async bridge(member?: string): Promise<RunningBridge> {
-    const written = /```yaml\n([\s\S]*?)```/.exec(PAGE)![1]!;
+  async bridge(member?: string, written = FILE): Promise<RunningBridge> {
     const text =
       member === undefined ? written : `${written.replace(/to_\w+(?=@)/g, `$&_${member}`)}pool: {}\n`;
     const env = { WEB_COOKIE, SHOP_COOKIE: "biscuit", ERL_EPMD_PORT: String(this.nodes.epmd.port) };

@@ -1,0 +1,114 @@
+// Two Elixir nodes behind one bridge, a pool or two sites, and the things that can go wrong with them.
+
+import { fileURLToPath } from "node:url";
+import { type ElixirNode, ElixirNodes } from "../../packages/client/test/elixir-node.ts";
+import { BridgeCommands, command, type Started, start } from "../e2e/bridge-command.ts";
+import { freePort } from "../support/epmd.ts";
+import { until } from "../support/until.ts";
+
+export type Topology = "one bridge" | "a pool" | "two sites";
+export const WEB_COOKIE = "the-cookie-of-the-web";
+/** Names a built checkout of 0.5.0, to see the checker fail. */
+export const OLD = process.env["ISTHMUS_OLD_CHECKOUT"];
+const SECRET = "secret: 5d1c7e0b9a8f46c2b3e1d0a9c8b7f6e5";
+
+interface Changes {
+  readonly nodes?: string;
+  readonly topics?: string;
+  readonly maxMembers?: number;
+}
+
+export class Deployment implements AsyncDisposable {
+  readonly topology: Topology;
+  readonly elixir: ElixirNodes;
+  readonly nodes = new Map<string, ElixirNode>();
+  /** Includes the nodes that have been stopped. */
+  readonly allNodes: ElixirNode[] = [];
+  readonly bridges = new Map<string, Started>();
+  readonly #files = new BridgeCommands();
+  readonly #trunkPort: number;
+
+  static async create(topology: Topology): Promise<Deployment> {
+    return new Deployment(topology, await ElixirNodes.start(), await freePort());
+  }
+
+  private constructor(topology: Topology, elixir: ElixirNodes, trunkPort: number) {
+    this.topology = topology;
+    this.elixir = elixir;
+    this.#trunkPort = trunkPort;
+  }
+
+  /** Of two sites, `a` has the clients and `b` the nodes. */
+  get bridgeIds(): string[] {
+    return this.topology === "one bridge" ? ["a"] : ["a", "b"];
+  }
+
+  /** The names that clients connect to. */
+  get doors(): string[] {
+    return (this.topology === "a pool" ? ["a", "b"] : ["a"]).map((id) => `to_shop_${id}@127.0.0.1`);
+  }
+
+  async startNode(name: string): Promise<void> {
+    const script = fileURLToPath(new URL("shop.exs", import.meta.url));
+    const node = await this.elixir.node(`${name}@127.0.0.1`, script, "biscuit", ["--erl", "+S 1 +sbwt none"]);
+    this.nodes.set(name, node);
+    await this.on(name, "Shop", "start", [`run${this.allNodes.push(node)}`]);
+  }
+
+  /** Calls a function on a node, without a bridge. */
+  async on(name: string, module: string, fun: string, args: unknown[] = []): Promise<void> {
+    await using direct = await this.elixir.connect(`${name}@127.0.0.1`);
+    await direct.call(module, fun, args, { timeoutMs: 60_000 });
+  }
+
+  async startBridge(id: string, changes: Changes = {}): Promise<void> {
+    const program = OLD === undefined ? command : `${OLD}/packages/isthmus/bin/isthmus.js`;
+    const bridge = start([program, "run", this.#write(id, changes)], {
+      ERL_EPMD_PORT: String(this.elixir.epmd.port),
+    });
+    this.bridges.set(id, bridge);
+    await until(() => bridge.output.includes("isthmus started"), `bridge ${id} runs`, 90_000);
+  }
+
+  async stopBridge(id: string, signal: NodeJS.Signals): Promise<void> {
+    this.bridges.get(id)!.signal(signal);
+    await this.bridges.get(id)!.ended;
+  }
+
+  async reload(id: string, changes: Changes = {}): Promise<void> {
+    const bridge = this.bridges.get(id)!;
+    const before = bridge.output.length;
+    this.#write(id, changes);
+    bridge.signal("SIGHUP");
+    await until(() => bridge.output.includes("configuration reloaded", before), `bridge ${id} has reloaded`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const bridge of this.bridges.values()) await bridge.kill();
+    for (const { process } of this.nodes.values()) await process.kill();
+    await this.#files.stop();
+    await this.elixir.stop();
+  }
+
+  #write(id: string, { nodes = "shop*", topics = "orders:*", maxMembers = 1000 }: Changes): string {
+    const site = this.topology === "two sites" ? id : undefined;
+    const web = `{ node: to_shop_${id}@127.0.0.1, cookie: ${WEB_COOKIE}${OLD === undefined ? ", clients: true" : ""} }`;
+    const shop = `{ node: to_web_${id}@127.0.0.1, cookie: biscuit, discovery: { hosts: [shop1@127.0.0.1, shop2@127.0.0.1] } }`;
+    const trunk =
+      site === "a"
+        ? `trunk: { site: a, sites: { b: { connect: "ws://127.0.0.1:${this.#trunkPort}/trunk", ${SECRET} } } }`
+        : `trunk: { site: b, listen: { host: 127.0.0.1, port: ${this.#trunkPort} }, sites: { a: { ${SECRET} } } }`;
+    const text = `boundary: strict
+admin: { listen: { port: 0 } }
+${{ "one bridge": "", "a pool": "pool: {}", "two sites": trunk }[this.topology]}
+clusters:
+  web: ${site === "b" ? "{ site: a }" : web}
+  shop: ${site === "a" ? "{ site: b }" : shop}
+routes:
+  - { from: web, to: shop, function: Shop.run/1${site === "a" ? "" : `, nodes: "${nodes}"`} }
+groups:
+  - { from: shop, to: web, phoenix_pubsub: Shop.PubSub, topics: ["${topics}"], max_members: ${maxMembers} }
+`;
+    return this.#files.write(`${id}.yaml`, text);
+  }
+}
