@@ -118,8 +118,8 @@ export class OldBridges {
         return await this.#node.call({ name: CLIENT_SERVICE, node }, request, options);
       } catch (error) {
         const reason = isIsthmusError(error) ? error.context?.["reason"] : undefined;
+        if (reason === SHUTDOWN || (reason === NOPROC && this.isDraining(node))) return true;
         if (reason === NOPROC) return undefined;
-        if (reason === SHUTDOWN) return true;
         if (reason !== CHANGED) throw error;
       }
     return undefined;
