@@ -40,6 +40,8 @@ defmodule Programs do
     until(fn -> length(Isthmus.Worker.members(context.group)) == count end)
   end
 
+  def async(group, request, timeout \\ 60_000), do: Task.async(Isthmus.Worker, :try_call, [group, request, timeout])
+
   def prepare do
     id = System.unique_integer([:positive])
     journal = Path.join(System.tmp_dir!(), "journal-#{System.pid()}-#{id}")

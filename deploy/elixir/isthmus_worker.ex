@@ -14,13 +14,50 @@ defmodule Isthmus.Worker do
   Workers can also **join the cluster** as hidden nodes, from anywhere. Every node that calls them needs the child
   `Isthmus.Worker`, without options.
 
-  A request goes to the least busy replica. It moves on to another replica only if it certainly did not start, so it
+  With `:command` but no `:name`, the child runs one program that joins the cluster. The program gets this node's name,
+  cookie and port in `ISTHMUS_NODE`, `ISTHMUS_COOKIE` and `ISTHMUS_NODE_PORT`.
+
+  ## Options
+
+    * `:command` is the executable and its arguments.
+    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
+    * `:shutdown` is how many milliseconds the programs get to finish their calls and exit before they are killed, or
+      `:infinity`. The default is 10,000.
+    * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
+      killed and started again. That never happens while a caller waits for a request that the program has started.
+      In a pool it also limits a start, and that limit doubles with each try. The default is 15,000, and `:infinity`
+      turns it off.
+    * `:log_level` is the level at which a program's output is logged, or `false`. The default is `:info`. In five
+      seconds, each program may log 128 KB and 100 errors of its handlers. Entries have the metadata `:pool`.
+    * `:id` is needed to run the same command more than once without a pool.
+
+  These are only for pools:
+
+    * `:name` is an atom or `{:via, module, term}`. A pool takes calls only from its own node.
+    * `:pool_size` is the number of programs. The default is 1.
+    * `:await` is how many milliseconds the pool's start waits for the first program. If none comes up, the start fails
+      with the reason. By default the pool does not wait.
+    * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
+      gets the new code. They are checked before every call, so use it only in development.
+    * `:max_calls` replaces a program after that many calls.
+    * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
+      of `@isthmus/client`, and does not count the program's child processes.
+    * `:json_library` is the default of that option for calls.
+
+  A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
+  and then gets SIGTERM.
+
+  ## Failures
+
+  A pool keeps one queue, and a program takes the next call when its previous handler has returned or yielded. In the
+  cluster, a request goes to the least busy replica. Either way, it moves on only if it certainly did not start, so it
   never runs twice. A failed request exits like a `GenServer.call`, with `{reason, location}`. The reason is one of these:
 
     * `{:js_error, message}` if the handler threw an error
     * `{:unknown_request, name}` if the worker has no such handler
-    * `{:not_started, :overloaded}` if the queues of all replicas are full
-    * `{:not_started, :no_workers}` if no replica appeared within the timeout
+    * `{:not_started, :overloaded}` if there is no room in any queue
+    * `{:not_started, :no_workers}` if no replica appeared within the timeout. A pool says so at once if no program has
+      run for five seconds and three starts have failed. The message from `try_call/3` and `call!/3` has the cause.
     * `:timeout`, `:noconnection` or `:shutdown`, after which the request may have run
 
   ## Telemetry
@@ -30,50 +67,50 @@ defmodule Isthmus.Worker do
   | event | measurements | metadata |
   | --- | --- | --- |
   | `[:isthmus, :worker, :call, :start]` | `system_time` | `group`, `request` (its name) |
-  | `[:isthmus, :worker, :call, :stop]` | `duration` | also `error`, which is `nil` or an `Isthmus.Worker.Error` |
+  | `[:isthmus, :worker, :call, :stop]` | `duration`, `queue_time` | also `error`, which is `nil` or an `Isthmus.Worker.Error` |
   | `[:isthmus, :worker, :program, :exit]` | `pause_ms` | `name`, `command`, `reason` |
-  """
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Pool, Program}
+  A stream emits the events of a call, with `:stream` in place of `:call`. `queue_time` is the part of `duration` before
+  a replica got the request. The `reason` of a planned exit is `:drained`, `:changed`, `:max_calls` or `:max_memory`.
+  """
+  require Logger
+
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Ticket}
 
   @poll_ms 20
 
-  @typedoc "The name of a pool, or of a group that workers have joined."
-  @type group :: atom
+  @typedoc "A pool, or the name of a group that workers have joined."
+  @type group :: GenServer.name() | pid
   @typedoc "The name of a handler, or a tuple of that name and its arguments."
   @type request :: atom | tuple
   @type call_option :: {:timeout, timeout} | {:json, boolean} | {:json_library, module}
 
-  @doc """
-  With `:name` and `:command`, the child is a pool. With only `:command`, it is one program that joins the cluster, and
-  gets this node's name, cookie and port in `ISTHMUS_NODE`, `ISTHMUS_COOKIE` and `ISTHMUS_NODE_PORT`. Without options,
-  it tracks the workers that have joined the cluster.
-
-    * `:command` is the executable and its arguments. Its output goes to `Logger`.
-    * `:pool_size` is the number of programs in a pool. The default is 1.
-    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
-    * `:shutdown` is how many milliseconds a program gets between SIGTERM and SIGKILL. The default is 10,000.
-    * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
-      killed and started again. That never happens while a caller waits for a request that the program has started.
-      The default is 15,000, and `:infinity` turns it off.
-    * `:json_library` is the default of that option for calls to a pool.
-    * `:id` is needed to run the same command more than once without a pool.
-  """
+  @doc "Takes the options that the module's documentation lists."
   @spec child_spec(keyword) :: Supervisor.child_spec()
-  def child_spec([]), do: %{id: __MODULE__, start: {Cluster, :start_link, []}, type: :supervisor}
+  def child_spec([]), do: %{id: __MODULE__, start: {__MODULE__, :start_link, [[]]}, type: :supervisor}
 
-  def child_spec(options) do
-    own = if options[:name], do: [:name, :json_library, pool_size: 1], else: []
+  def child_spec(given) do
+    options = Options.validate!(given)
+    # The pool needs a moment to kill the programs that have used up their time.
+    shutdown = if options.shutdown == :infinity, do: :infinity, else: options.shutdown + 3000
+    id = options.id || {__MODULE__, options.name || options.command}
+    %{id: id, start: {__MODULE__, :start_link, [given]}, shutdown: shutdown}
+  end
 
-    options =
-      Keyword.validate!(options, [:command, :id, cd: ".", env: [], shutdown: 10_000, replace_after: 15_000] ++ own)
+  @doc "Starts the child, with the options that the module's documentation lists."
+  @spec start_link(keyword) :: GenServer.on_start()
+  def start_link([]), do: Cluster.start_link()
 
-    for name <- [:command | Keyword.keys(options)], do: check(name, options[name])
-    id = options[:id] || {__MODULE__, options[:name] || options[:command]}
+  def start_link(given) do
+    options = Options.validate!(given)
 
-    if options[:name],
-      do: %{id: id, start: {Pool, :start_link, [options]}, type: :supervisor},
-      else: Program.child_spec(id, options)
+    if options.name || Node.alive?() do
+      Pool.start_link(options)
+    else
+      advice = "Use a pool with name:, or start with --name."
+      Logger.warning("#{Options.label(options)} was not started, because this VM has no node name. #{advice}")
+      :ignore
+    end
   end
 
   @doc """
@@ -81,10 +118,7 @@ defmodule Isthmus.Worker do
   """
   @spec members(group) :: [pid]
   def members(group) do
-    case Pool.find(group) do
-      nil -> Cluster.members(group)
-      pool -> Pool.members(pool)
-    end
+    if Pool.pool?(group), do: Pool.ask(group, :members, :infinity) || [], else: Cluster.members(group)
   end
 
   @doc """
@@ -94,7 +128,8 @@ defmodule Isthmus.Worker do
 
     * `:timeout` is in milliseconds. The default is 5000.
     * `json: true` sends the arguments and the reply as JSON. Use it for rendering, because fields that a struct hides
-      from its JSON encoder then stay hidden. Replies have string keys.
+      from its JSON encoder then stay hidden. Replies have string keys. A reply that consists of bytes, such as a
+      `Buffer`, arrives as a binary. Bytes inside an object or array arrive as `JSON.stringify` writes them, as numbers.
     * `:json_library` is the module that encodes and decodes. The default is Phoenix's, else `JSON`, else `Jason`.
   """
   @spec call(group, request, timeout | [call_option]) :: term
@@ -102,6 +137,15 @@ defmodule Isthmus.Worker do
     case try_call(group, request, options) do
       {:ok, reply} -> reply
       {:error, error} -> exit({error.reason, {__MODULE__, :call, [group, request, options]}})
+    end
+  end
+
+  @doc "Like `call/3`, but raises an `Isthmus.Worker.Error` instead of exiting."
+  @spec call!(group, request, timeout | [call_option]) :: term
+  def call!(group, request, options \\ []) do
+    case try_call(group, request, options) do
+      {:ok, reply} -> reply
+      {:error, error} -> raise error
     end
   end
 
@@ -114,14 +158,13 @@ defmodule Isthmus.Worker do
     options = Keyword.validate!(options, [:json, :json_library, timeout: 5000])
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
-    message = Json.encode(request, library)
+    call = %{group: group, message: Json.encode(request, library), window: nil, ticket: Ticket.new()}
+    stop = Optional.span(:call, call)
 
-    Optional.span(group, request, fn ->
-      case start(group, message, nil, deadline) do
-        {:reply, reply} -> {:ok, Json.decode(reply, library)}
-        {:error, reason} -> {:error, Error.new(reason)}
-      end
-    end)
+    case start(call, deadline) do
+      {_, {:reply, reply}} -> tap({:ok, Json.decode(reply, library)}, fn _ -> stop.(nil) end)
+      {_, {:error, reason}} -> {:error, tap(Error.new(reason), stop)}
+    end
   end
 
   @doc """
@@ -135,80 +178,74 @@ defmodule Isthmus.Worker do
   def stream(group, request, given \\ []) do
     options = Keyword.validate!(given, [:json, :json_library, timeout: 5000, window: 16])
     {timeout, window} = {options[:timeout], options[:window]}
-    check(:window, window)
+    Options.check!(:window, window)
     # Allow more values in batches, well before the handler runs out.
     batch = div(window + 1, 2)
     library = json_library(group, options)
-    fail = &exit({Error.new(&1).reason, {__MODULE__, :stream, [group, request, given]}})
 
     open = fn ->
-      case start(group, Json.encode(request, library), window, deadline(timeout)) do
-        {:value, value, attempt} -> {attempt, 0, {:value, value}}
-        {:reply, _} -> {nil, 0, {:reply, :done}}
-        {:error, reason} -> fail.(reason)
-      end
+      call = %{group: group, message: Json.encode(request, library), window: window, ticket: Ticket.new()}
+      stop = Optional.span(:stream, call)
+      {attempt, first} = start(call, deadline(timeout))
+      %{attempt: attempt, first: first, read: 0, stop: stop, error: nil}
     end
 
-    next = fn {attempt, read, first} = state ->
-      if read > 0 and rem(read, batch) == 0, do: Attempt.more(attempt, batch)
+    next = fn
+      %{error: nil, attempt: attempt, read: read} = state ->
+        if read > 0 and rem(read, batch) == 0, do: Attempt.more(attempt, batch)
 
-      case first || Attempt.await(attempt, timeout) do
-        {:value, value} -> {[Json.decode(value, library)], {attempt, read + 1, nil}}
-        {:reply, _} -> {:halt, state}
-        {:error, reason} -> fail.(reason)
-      end
+        case state.first || Attempt.await(attempt, timeout) do
+          {:value, value} -> {[Json.decode(value, library)], %{state | read: read + 1, first: nil}}
+          {:reply, _} -> {:halt, state}
+          # The exit comes in the next step, so that the stop event gets the error.
+          {:error, reason} -> {[], %{state | error: Error.new(reason)}}
+        end
+
+      %{error: error} ->
+        exit({error.reason, {__MODULE__, :stream, [group, request, given]}})
     end
 
-    Stream.resource(open, next, fn {attempt, _, _} -> attempt && Attempt.cancel(attempt, :shutdown) end)
+    Stream.resource(open, next, fn state ->
+      if state.attempt, do: Attempt.cancel(state.attempt, :shutdown)
+      state.stop.(state.error)
+    end)
   end
 
-  # Tries the replicas until one accepts the request, and returns its first answer.
-  defp start(group, request, window, deadline, tried \\ [], overloaded? \\ false) do
-    case Attempt.open(group, tried, request, window) do
+  # Tries the replicas until one accepts the request, and returns that attempt with its first answer.
+  defp start(call, deadline, tried \\ [], overloaded? \\ false) do
+    case Attempt.open(call, tried, left(deadline)) do
       nil when overloaded? ->
-        {:error, {:not_started, :overloaded}}
+        {nil, {:error, {:not_started, :overloaded}}}
 
       nil ->
-        if left(deadline) <= @poll_ms do
-          {:error, {:not_started, :no_workers}}
+        # A pool that is called by its pid cannot come back.
+        if is_pid(call.group) or left(deadline) <= @poll_ms do
+          {nil, {:error, {:not_started, :no_workers}}}
         else
           Process.sleep(@poll_ms)
-          start(group, request, window, deadline)
+          start(call, deadline)
         end
 
-      attempt ->
-        retry = &start(group, request, window, deadline, [attempt.replica | tried], overloaded? or &1 == :overloaded)
+      {attempt, {:error, {:not_started, why}}} ->
+        start(call, deadline, [attempt.replica | tried], overloaded? or why == :overloaded)
 
-        case Attempt.await(attempt, left(deadline)) do
-          {:value, value} -> {:value, value, attempt}
-          {:error, {:not_started, why}} -> retry.(why)
-          {:error, :noproc} -> retry.(:noproc)
-          result -> result
-        end
+      {attempt, {:error, :noproc}} ->
+        start(call, deadline, [attempt.replica | tried], overloaded?)
+
+      answered ->
+        answered
     end
   end
 
   defp json_library(group, options) do
-    if options[:json], do: Json.library(options[:json_library] || Pool.find(group)[:json_library])
+    if options[:json],
+      do: Json.library(options[:json_library] || if(Pool.pool?(group), do: Pool.settings(group)[:json_library]))
   end
 
-  defp check(:command, [_ | _]), do: :ok
-  defp check(:command, other), do: invalid(:command, other, ~s(a list such as ["node", "ssr.mjs"]))
-  defp check(:name, name) when not is_atom(name), do: invalid(:name, name, "an atom")
-  defp check(:shutdown, ms) when not is_integer(ms), do: invalid(:shutdown, ms, "a number of milliseconds")
-  defp check(:replace_after, :infinity), do: :ok
-
-  defp check(name, count) when name in [:pool_size, :replace_after, :window] and not (is_integer(count) and count > 0),
-    do: invalid(name, count, "a positive integer")
-
-  defp check(_name, _value), do: :ok
-
-  @spec invalid(atom, term, String.t()) :: no_return
-  defp invalid(name, value, expected), do: raise(ArgumentError, "#{name} must be #{expected}, got: #{inspect(value)}")
-
-  defp deadline(:infinity), do: :infinity
-  defp deadline(timeout) when is_integer(timeout) and timeout >= 0, do: System.monotonic_time(:millisecond) + timeout
-  defp deadline(other), do: invalid(:timeout, other, "a number of milliseconds or :infinity")
+  defp deadline(timeout) do
+    Options.check!(:timeout, timeout)
+    if timeout == :infinity, do: :infinity, else: System.monotonic_time(:millisecond) + timeout
+  end
 
   defp left(:infinity), do: :infinity
   defp left(deadline), do: max(deadline - System.monotonic_time(:millisecond), 0)
@@ -216,49 +253,74 @@ end
 
 defmodule Isthmus.Worker.Attempt do
   @moduledoc false
-  # One request to one replica, as its caller sees it.
+  # One request to a pool or to one replica in the cluster, as its caller sees it.
   #
-  # The caller only ever talks to a local process, which is a pool's `Program` or a `Courier`. So nothing can suspend the
-  # caller beyond its timeout. That process answers with `{ref, {:value | :reply | :error, term}}`.
+  # The caller only ever talks to a local process, which is a `Pool` or a `Courier`. So a full connection cannot suspend
+  # the caller beyond its timeout. The answers are `{ref, {:value | :reply | :error, term}}`.
 
-  alias Isthmus.Worker.{Channel, Cluster, Courier, Pool}
+  alias Isthmus.Worker.{Channel, Cluster, Courier, Pool, Ticket}
 
+  # How long a caller that has timed out waits for the pool to say why.
+  @explain_ms 500
+
+  @typedoc "With a `window`, it asks for a stream."
+  @type request :: %{group: GenServer.server(), message: term, window: pos_integer | nil, ticket: Ticket.t()}
   @typedoc "Only a pool's requests have an `:id`."
-  @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil}
+  @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil, ticket: Ticket.t()}
   @type answer :: {:value | :reply | :error, term}
 
-  @doc "Sends a request to the least busy replica that has not been tried. With a `window`, it asks for a stream."
-  @spec open(atom, [pid], term, pos_integer | nil) :: t | nil
-  def open(group, tried, request, window) do
-    case Pool.find(group) do
-      nil -> open_remote(group, Cluster.members(group) -- tried, request, window)
-      pool -> open_local(Pool.checkout(pool, tried), request, window)
+  @doc "Sends a request to a replica that has not been tried, if there is one, and waits for the first answer."
+  @spec open(request, [pid], timeout) :: {t, answer} | nil
+  def open(%{group: group} = request, tried, timeout) do
+    Ticket.clear(request.ticket)
+
+    with {pid, replica, id} <- if(Pool.pool?(group), do: find_pool(group, tried), else: find_replica(group, tried)) do
+      # The BEAM skips the older messages in the mailbox only if the compiler can follow `ref` from here to `receive`.
+      ref = :erlang.monitor(:process, pid, alias: :demonitor)
+      attempt = %{replica: replica, pid: pid, ref: ref, id: id, ticket: request.ticket}
+      deliver(attempt, request)
+      {attempt, await(ref, attempt, timeout)}
     end
   end
 
-  defp open_local(nil, _request, _window), do: nil
+  defp find_pool(name, tried) do
+    case GenServer.whereis(name) do
+      nil ->
+        nil
 
-  defp open_local(program, request, window) do
-    ref = :erlang.monitor(:process, program, alias: :demonitor)
-    id = System.unique_integer([:positive])
-    request = if window, do: {:"$stream", ref, window, request}, else: request
-    send(program, {:request, id, self(), ref, Channel.frame(id, {:call, self(), request})})
-    %{replica: program, pid: program, ref: ref, id: id}
+      pid when node(pid) == node() ->
+        if pid not in tried, do: {pid, pid, System.unique_integer([:positive, :monotonic])}
+
+      _ ->
+        raise ArgumentError, "#{inspect(name)} is on another node. A pool takes calls only from its own node."
+    end
   end
 
-  defp open_remote(_group, [], _request, _window), do: nil
+  defp find_replica(group, tried) do
+    replicas = Cluster.members(group) -- tried
 
-  defp open_remote(group, replicas, request, window) do
-    courier = Courier.start()
-    replica = Cluster.assign(courier, replicas)
-    ref = :erlang.monitor(:process, courier, alias: :demonitor)
-    Courier.call(courier, ref, group, replica, request, window)
-    %{replica: replica, pid: courier, ref: ref, id: nil}
+    if replicas != [] do
+      courier = Courier.start()
+      {courier, Cluster.assign(courier, replicas), nil}
+    end
+  end
+
+  defp deliver(%{id: nil} = attempt, request) do
+    Ticket.stamp(request.ticket)
+    Courier.call(attempt.pid, attempt.ref, request.group, attempt.replica, request.message, request.window)
+  end
+
+  defp deliver(%{pid: pool, id: id, ref: ref}, %{message: message, window: window, ticket: ticket}) do
+    frame = Channel.frame(id, {:call, self(), if(window, do: {:"$stream", ref, window, message}, else: message)})
+    since = System.monotonic_time(:millisecond)
+    send(pool, {:request, %{id: id, caller: self(), ref: ref, frame: frame, since: since, ticket: ticket}})
   end
 
   @doc "Waits for the next answer. Any answer but a stream's value ends the attempt."
   @spec await(t, timeout) :: answer
-  def await(%{ref: ref} = attempt, timeout) do
+  def await(attempt, timeout), do: await(attempt.ref, attempt, timeout)
+
+  defp await(ref, attempt, timeout) do
     receive do
       {^ref, {:value, _} = value} ->
         value
@@ -268,20 +330,31 @@ defmodule Isthmus.Worker.Attempt do
         last
 
       {:DOWN, ^ref, _, _, reason} ->
-        {:error, if(reason == :noproc, do: :noproc, else: :noconnection)}
+        {:error, if(reason == :noproc or waiting?(attempt), do: :noproc, else: :noconnection)}
     after
       timeout ->
         cancel(attempt, :timeout)
-        {:error, :timeout}
+        {:error, explain_timeout(attempt)}
     end
   end
+
+  # The pool may hand the request over until it has read the cancellation, so we look again after its answer.
+  defp explain_timeout(attempt) do
+    with true <- waiting?(attempt),
+         {_down, failure} <- Pool.ask(attempt.pid, :health, @explain_ms),
+         true <- waiting?(attempt),
+         do: {:"$no_workers", failure},
+         else: (_ -> :timeout)
+  end
+
+  defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil
 
   @doc "Lets a stream's handler send `count` more values."
   @spec more(t, pos_integer) :: term
   def more(%{id: nil, pid: courier}, count), do: send(courier, {Courier, :more, count})
 
-  def more(%{id: id, pid: program, ref: ref}, count),
-    do: send(program, {:tell, Channel.frame(id, {:info, {:"$more", ref, count}})})
+  def more(%{id: id, pid: pool, ref: ref}, count),
+    do: send(pool, {:tell, id, Channel.frame(id, {:info, {:"$more", ref, count}})})
 
   @doc "Aborts the handler's signal, unless the attempt has ended, and removes its answers from the mailbox."
   @spec cancel(t, :timeout | :shutdown) :: :ok
@@ -304,7 +377,7 @@ defmodule Isthmus.Worker.Channel do
   @moduledoc false
   # The private channel to a program: a Unix socket in a folder that only this user can enter. Unlike an inherited
   # descriptor, its path gets through `npm run`. The program connects twice, once for each direction.
-  # `workers/channel.ts` in `@isthmus/client` is the other end, and explains the format.
+  # `worker-channel.ts` in `@isthmus/client` is the other end, and explains the format.
 
   @type listener :: %{folder: Path.t(), path: Path.t(), socket: port}
   @type t :: %{output: port, input: port}
@@ -314,7 +387,7 @@ defmodule Isthmus.Worker.Channel do
   # Sending never blocks. The program refuses requests instead when too much is unsent.
   @never 0x7FFFFFFF
 
-  @doc "Listens, and sends the calling process `{:channel, listener, channel}` whenever a program has connected."
+  @doc "Listens, and sends the calling process `{:channel, channel}` whenever a program has connected."
   @spec listen() :: {:ok, listener} | {:error, atom}
   def listen do
     parent = Enum.find([System.tmp_dir()], "/tmp", &(&1 && byte_size(&1) <= @max_parent_bytes))
@@ -340,7 +413,7 @@ defmodule Isthmus.Worker.Channel do
       :inet.setopts(output, high_watermark: @never, linger: {true, 0})
       :inet.setopts(input, packet: 4, buffer: 65_536)
       for socket <- [output, input], do: :gen_tcp.controlling_process(socket, owner)
-      send(owner, {:channel, listener, %{output: output, input: input}})
+      send(owner, {:channel, %{output: output, input: input}})
       accept(listener, owner)
     end
   end
@@ -446,7 +519,7 @@ end
 
 defmodule Isthmus.Worker.Command do
   @moduledoc false
-  # Runs a command so that none of its processes outlives it, or this VM.
+  # Runs a command so that its processes end with it, or with this VM.
 
   alias Isthmus.Worker.Channel
 
@@ -456,7 +529,11 @@ defmodule Isthmus.Worker.Command do
   #
   # Its watcher stops the command when it reads "stop" or the end of its input, which also comes when this VM is killed.
   # Only the first process gets SIGTERM at first, because npm passes it on, and a second one could cut a drain short.
-  # The rest of the group gets SIGTERM when the first process has ended, and SIGKILL after "kill" or when the time is up.
+  # The rest of the group gets SIGTERM when the first process has ended. SIGKILL follows after "kill", or some seconds
+  # after the end of the input.
+  #
+  # A descendant such as a browser may have a process group of its own. `collect` finds these groups before any signal,
+  # because a process that has lost its parent cannot be traced to us. It prefers /proc, since slim images have no `ps`.
   #
   # The shell prints the status, because the port would not report it while any process still holds the output.
   @script """
@@ -464,13 +541,35 @@ defmodule Isthmus.Worker.Command do
   exec 3<&0
   "$@" 3<&- & program=$!
   trap '' TERM
-  finish() { rm -rf "$folder"; kill -KILL -$$; }
+  groups=
+  processes() {
+    if [ -r /proc/self/stat ]; then cat /proc/[0-9]*/stat | LC_ALL=C sed -n 's/ (.*) / /p'
+    else ps -A -o pid= -o state= -o ppid= -o pgid=; fi
+  }
+  collect() {
+    groups="$groups $(processes | awk -v known="$$ $groups" '
+      $4 > 1 { parent[$1] = $3; group[$1] = $4 }
+      END {
+        for (n = split(known, list); n > 0; n--) ours[list[n]] = 1
+        do {
+          found = 0
+          for (pid in parent) if (ours[group[parent[pid]]] && !ours[group[pid]]) {
+            found = ours[group[pid]] = 1
+            printf "%s ", group[pid]
+          }
+        } while (found)
+      }')"
+  }
+  signal() { for group in $groups; do kill -$1 -$group; done; }
+  finish() { collect; signal KILL; rm -rf "$folder"; kill -KILL -$$; }
   {
     read -r order
     [ "$order" = kill ] && finish
+    collect
     kill $program
-    { sleep "$seconds"; finish; } &
-    while read -r order; do [ "$order" = kill ] && finish; done
+    while read -r order; do [ "$order" = kill ] && finish; signal TERM; done
+    sleep "$seconds"
+    finish
   } <&3 >/dev/null 2>&1 &
   exec 3<&-
   wait $program; status=$?
@@ -479,44 +578,55 @@ defmodule Isthmus.Worker.Command do
   """
 
   @doc "The port sends its output in lines, and `:eof` when all processes have closed it."
-  @spec open(keyword, Channel.listener() | nil) :: port
+  @spec open(map, Channel.listener() | nil) :: {:ok, port} | {:error, term, String.t()}
   def open(options, listener) do
-    variables = environment(options, listener && listener.path) ++ Enum.to_list(options[:env])
+    variables = environment(options, listener && listener.path) ++ Enum.to_list(options.env)
     env = for {name, value} <- variables, do: {to_charlist(name), if(value, do: to_charlist(value), else: false)}
-    args = ["-c", @script, "sh", "#{div(options[:shutdown] + 999, 1000)}", listener[:folder] || "" | options[:command]]
-    settings = [:binary, :eof, :stderr_to_stdout, line: 4096, args: args, env: env, cd: options[:cd]]
-    Port.open({:spawn_executable, "/bin/sh"}, settings)
+    # Once this VM is gone, no caller is left for whom a program could wait without a limit.
+    seconds = if options.shutdown == :infinity, do: 60, else: div(options.shutdown + 999, 1000)
+    # Git may have checked this file out with CRLF.
+    args = ["-c", String.replace(@script, "\r", ""), "sh", "#{seconds}", listener[:folder] || "" | options.command]
+    settings = [:binary, :eof, :stderr_to_stdout, line: 4096, args: args, env: env, cd: options.cd]
+
+    if File.dir?(options.cd),
+      do: open_shell(settings),
+      else: {:error, {:cd, :enoent}, "its folder #{Path.expand(options.cd)} does not exist"}
   end
 
-  @doc "Splits a line into the command's own output and its exit status, if the line reports that."
-  @spec read(binary) :: {String.t(), String.t() | nil}
-  def read(line) do
-    case :binary.split(valid_utf8(line), @exited) do
-      [text, status] -> {text, status}
-      [text] -> {text, nil}
-    end
+  defp open_shell(settings) do
+    {:ok, Port.open({:spawn_executable, "/bin/sh"}, settings)}
+  catch
+    :error, reason -> {:error, {:shell, reason}, "/bin/sh cannot be run (#{inspect(reason)})"}
   end
 
-  # Logger drops a whole entry that is not UTF-8, and the port may cut a long line inside a character.
-  defp valid_utf8(line) do
-    if String.valid?(line),
-      do: line,
-      else: Enum.map_join(String.chunk(line, :valid), &if(String.valid?(&1), do: &1, else: "\uFFFD"))
+  @doc "Splits the port's data into the command's own output and its exit status, if the line reports that."
+  @spec read({:eol | :noeol, binary}) :: {binary, integer | nil}
+  def read({:noeol, part}), do: {part, nil}
+
+  def read({:eol, line}) do
+    with [text, digits] <- :binary.split(line, @exited),
+         {status, ""} <- Integer.parse(digits),
+         do: {text, status},
+         else: (_ -> {line <> "\n", nil})
   end
 
   @spec stop(port) :: term
-  def stop(port), do: send(port, {self(), {:command, "stop\n"}})
+  def stop(port), do: order(port, "stop")
+
+  @doc "After `stop/1`, sends SIGTERM to the descendants in other process groups."
+  @spec stop_helpers(port) :: term
+  def stop_helpers(port), do: order(port, "helpers")
 
   @spec kill(port) :: term
-  def kill(port) do
-    send(port, {self(), {:command, "kill\n"}})
-    send(port, {self(), :close})
-  end
+  def kill(port), do: order(port, "kill")
+
+  defp order(port, word), do: send(port, {self(), {:command, [word, ?\n]}})
 
   # A variable whose value is nil is removed.
   defp environment(options, path) do
     if options[:name] do
-      [ISTHMUS_POOL: path, ISTHMUS_SHUTDOWN_MS: options[:shutdown], ISTHMUS_COOKIE: nil, RELEASE_COOKIE: nil]
+      shutdown = with :infinity <- options.shutdown, do: "Infinity"
+      [ISTHMUS_POOL: path, ISTHMUS_SHUTDOWN_MS: shutdown, ISTHMUS_COOKIE: nil, RELEASE_COOKIE: nil]
     else
       [
         ISTHMUS_SUPERVISOR: path,
@@ -644,6 +754,11 @@ defmodule Isthmus.Worker.Error do
     %{new(reason) | name: name, code: code, stack: if(match?({:js_error, _}, reason), do: stack)}
   end
 
+  def new({:"$no_workers", nil}), do: new({:not_started, :no_workers})
+
+  def new({:"$no_workers", failure}) when is_binary(failure),
+    do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
+
   def new(reason), do: %__MODULE__{reason: reason, message: describe(reason)}
 
   defp describe({:js_error, message}) when is_binary(message), do: message
@@ -705,6 +820,8 @@ defmodule Isthmus.Worker.Optional do
   @moduledoc false
   # Uses libraries that the application may or may not have.
 
+  alias Isthmus.Worker.Ticket
+
   @compile {:no_warn_undefined, :telemetry}
 
   @doc "Whether `module` can be loaded. A missing module is looked for only once, because that searches the disk."
@@ -729,362 +846,843 @@ defmodule Isthmus.Worker.Optional do
     :ok
   end
 
-  @doc "Emits the events of a call. They leave out its arguments, which may be secret."
-  @spec span(atom, term, (() -> result)) :: result when result: {:ok, term} | {:error, term}
-  def span(group, request, call) do
+  @doc """
+  Emits the start of a call or a stream, and returns a function that takes its error or nil, and emits its stop. The
+  events leave out the arguments, which may be secret.
+  """
+  @spec span(:call | :stream, map) :: (Exception.t() | nil -> :ok)
+  def span(kind, %{group: group, message: message, ticket: ticket}) do
     if available?(:telemetry) do
-      metadata = %{group: group, request: if(is_tuple(request), do: elem(request, 0), else: request)}
+      metadata = %{group: group, request: if(is_tuple(message), do: elem(message, 0), else: message)}
       started = System.monotonic_time()
-      emit([:call, :start], %{system_time: System.system_time()}, metadata)
-      {outcome, value} = call.()
-      error = if outcome == :error, do: value
-      emit([:call, :stop], %{duration: System.monotonic_time() - started}, Map.put(metadata, :error, error))
-      {outcome, value}
+      emit([kind, :start], %{system_time: System.system_time()}, metadata)
+
+      fn error ->
+        stamped = Ticket.stamped_at(ticket)
+        now = System.monotonic_time()
+        times = %{duration: now - started, queue_time: (stamped || now) - started}
+        emit([kind, :stop], times, Map.put(metadata, :error, error))
+      end
     else
-      call.()
+      fn _error -> :ok end
     end
+  end
+end
+
+defmodule Isthmus.Worker.Options do
+  @moduledoc false
+  # Checks the options that `Isthmus.Worker` documents.
+
+  @common [command: nil, id: nil, cd: ".", env: [], shutdown: 10_000, replace_after: 15_000, log_level: :info]
+  @pool [
+    name: nil,
+    pool_size: 1,
+    json_library: nil,
+    watch: [],
+    await: false,
+    max_calls: :infinity,
+    max_memory: :infinity
+  ]
+  @levels [:debug, :info, :notice, :warning, :error, :critical, :alert, :emergency]
+
+  @spec validate!(keyword) :: map
+  def validate!(given) do
+    options = Keyword.validate!(given, if(given[:name], do: @common ++ @pool, else: @common))
+    for {name, value} <- options, do: check!(name, value)
+    Map.new(@pool ++ options)
+  end
+
+  @spec check!(atom, term) :: nil
+  def check!(name, value) do
+    {valid?, expected} = rule(name, value)
+    # The environment often holds secrets.
+    unless valid?,
+      do: raise(ArgumentError, "#{name} must be #{expected}#{if name != :env, do: ", got: #{inspect(value)}"}")
+  end
+
+  @doc "How the log names a program."
+  @spec label(map) :: String.t()
+  def label(options), do: prefix(options) <> Enum.join(options.command, " ")
+
+  @spec prefix(map) :: String.t()
+  def prefix(options), do: if(options.name, do: "#{inspect(options.name)}: ", else: "")
+
+  defp rule(:command, words),
+    do: {words != [] and all?(words, &text?/1), ~s(a list of strings such as ["node", "ssr.mjs"])}
+
+  defp rule(:cd, path), do: {text?(path), "a path"}
+  defp rule(:watch, paths), do: {all?(paths, &is_binary/1), "a list of paths"}
+  defp rule(:env, %{} = env), do: rule(:env, Map.to_list(env))
+  defp rule(:env, env), do: {all?(env, &variable?/1), ~s(a list of pairs such as [{"NODE_ENV", "production"}])}
+  defp rule(:log_level, level), do: {level in [false | @levels], "a level of Logger, or false"}
+  defp rule(:await, ms), do: {ms in [false, :infinity] or positive?(ms), "a number of milliseconds, :infinity or false"}
+  defp rule(:json_library, module), do: {is_atom(module), "a module"}
+  defp rule(:id, _id), do: {true, "any term"}
+  defp rule(name, count) when name in [:pool_size, :window], do: {positive?(count), "a positive integer"}
+
+  defp rule(:name, name),
+    do: {is_atom(name) or match?({:via, _, _}, name) or match?({:global, _}, name), "an atom or {:via, module, term}"}
+
+  defp rule(name, ms) when name in [:shutdown, :timeout],
+    do: {ms in [0, :infinity] or positive?(ms), "a number of milliseconds or :infinity"}
+
+  defp rule(name, limit) when name in [:replace_after, :max_calls, :max_memory],
+    do: {limit == :infinity or positive?(limit), "a positive integer or :infinity"}
+
+  defp variable?({name, value}),
+    do: text?(name) and to_string(name) =~ ~r/^[^=]+$/ and (text?(value) or is_number(value) or is_atom(value))
+
+  defp variable?(_other), do: false
+
+  defp text?(text) when is_binary(text), do: String.valid?(text) and not String.contains?(text, <<0>>)
+  defp text?(text) when is_atom(text), do: text not in [nil, false]
+  defp text?(text), do: all?(text, &positive?/1)
+
+  defp all?(list, valid?), do: is_list(list) and Enum.all?(list, valid?)
+  defp positive?(number), do: is_integer(number) and number > 0
+end
+
+defmodule Isthmus.Worker.Output do
+  @moduledoc false
+  # Logs what a program prints, and its handlers' errors. An overloaded Logger drops the application's own entries too,
+  # so lines that arrive together become one entry, and each period has a budget.
+  #
+  # The owner passes the messages `{Output, timer}` to `timeout/2`.
+  require Logger
+
+  alias Isthmus.Worker.Options
+
+  @gather_ms 200
+  # By default, Logger truncates an entry that is a little larger than this.
+  @entry_bytes 7800
+  @period_ms 5000
+  @budget %{bytes: 128 * 1024, errors: 100}
+  @last_lines 20
+
+  defstruct [:options, entry: "", last: [], left: @budget, dropped: %{}]
+
+  @type t :: %__MODULE__{}
+
+  @spec new(map) :: t
+  def new(options), do: timeout(%__MODULE__{options: options}, :period)
+
+  @doc "`text` is a line with its end, or a part of a long line."
+  @spec print(t, binary) :: t
+  def print(output, text) do
+    output = if text in ["", "\n"], do: output, else: %{output | last: Enum.take([text | output.last], @last_lines)}
+    if output.options.log_level, do: spend(output, :bytes, byte_size(text), &gather(&1, text)), else: output
+  end
+
+  @spec error(t, String.t()) :: t
+  def error(output, stack) do
+    spend(output, :errors, 1, fn output ->
+      Logger.error("A handler of #{Options.label(output.options)} failed: #{stack}")
+      output
+    end)
+  end
+
+  @doc "The last lines, even if they were not logged."
+  @spec last(t) :: String.t()
+  def last(output), do: output.last |> Enum.reverse() |> IO.iodata_to_binary() |> readable()
+
+  @spec timeout(t, :gather | :period) :: t
+  def timeout(output, :gather), do: flush(output)
+
+  def timeout(output, :period) do
+    Process.send_after(self(), {__MODULE__, :period}, @period_ms)
+    report_dropped(output)
+    %{output | left: @budget, dropped: %{}}
+  end
+
+  @spec close(t) :: term
+  def close(output), do: report_dropped(flush(output))
+
+  defp spend(output, kind, amount, log) do
+    if output.left[kind] > 0,
+      do: log.(update_in(output.left[kind], &(&1 - amount))),
+      else: update_in(output.dropped[kind], &((&1 || 0) + amount))
+  end
+
+  defp gather(output, text) do
+    if output.entry == "", do: Process.send_after(self(), {__MODULE__, :gather}, @gather_ms)
+    output = if byte_size(output.entry) + byte_size(text) > @entry_bytes, do: flush(output), else: output
+    %{output | entry: output.entry <> text}
+  end
+
+  defp flush(%{options: options} = output) do
+    text = readable(output.entry)
+    if text != "", do: Logger.log(options.log_level, Options.prefix(options) <> text)
+    %{output | entry: ""}
+  end
+
+  defp report_dropped(output) do
+    for {kind, amount} <- output.dropped do
+      Logger.warning("#{Options.label(output.options)} logs too much, so #{amount} #{kind} were dropped")
+    end
+  end
+
+  # Logger drops a whole entry that is not UTF-8, and a long line may be cut inside a character.
+  defp readable(bytes) do
+    chunks = if String.valid?(bytes), do: [bytes], else: String.chunk(bytes, :valid)
+    chunks |> Enum.map_join(&if(String.valid?(&1), do: &1, else: "\uFFFD")) |> String.trim("\n")
   end
 end
 
 defmodule Isthmus.Worker.Pool do
   @moduledoc false
-  # Supervises the programs of a pool. No request passes through this process: callers choose a program from its table,
-  # which has a row `{program, unanswered requests}` for each one that is ready.
-  use Supervisor
+  # The process that owns a pool. Calls wait in its `Queue` until a program on its `Roster` asks for one. Answers go from
+  # the `Program` straight to the caller.
+  #
+  # It restarts programs by itself (`Starts`), so that crashes do not count toward your supervisor's restart limit. A
+  # program that joins the cluster is run by a pool without a name, which gets no calls.
+  use GenServer
 
-  alias Isthmus.Worker.{Cluster, Program}
+  alias Isthmus.Worker.{Error, Queue, Roster, Starts, Ticket, Watch}
 
-  @type t :: %{table: :ets.tid(), json_library: module | nil}
+  @tick_ms 250
+  @poll_ms 20
+  @max_queued_bytes_per_program 64 * 1024 * 1024
 
-  @spec start_link(keyword) :: Supervisor.on_start()
-  def start_link(options), do: Supervisor.start_link(__MODULE__, options, name: options[:name])
+  @spec start_link(map) :: GenServer.on_start()
+  def start_link(%{name: nil} = options), do: GenServer.start_link(__MODULE__, options)
 
-  @impl true
-  def init(options) do
-    table = :ets.new(__MODULE__, [:public])
-    :persistent_term.put({__MODULE__, options[:name]}, %{table: table, json_library: options[:json_library]})
-    programs = for id <- 1..options[:pool_size], do: Program.child_spec(id, [table: table] ++ options)
-    Supervisor.init(programs, strategy: :one_for_one)
-  end
-
-  @doc "A pool that has stopped is still found, so that callers wait for its restart. Workers in the cluster can take over its name."
-  @spec find(atom) :: t | nil
-  def find(name) do
-    pool = :persistent_term.get({__MODULE__, name}, nil)
-    if pool && (Process.whereis(name) || !Process.whereis(:isthmus_workers)), do: pool
-  end
-
-  @spec members(t) :: [pid]
-  def members(pool), do: for({program, _} <- loads(pool), Process.alive?(program), do: program)
-
-  @doc "Returns the least busy program that has not been tried, and counts the request before another caller chooses."
-  @spec checkout(t, [pid]) :: pid | nil
-  def checkout(pool, tried) do
-    with [_ | _] = loads <- Enum.reject(loads(pool), fn {program, _} -> program in tried end) do
-      program = Cluster.least_busy(loads)
-      if tl(loads) != [], do: count(pool, program)
-      program
-    else
-      [] -> nil
+  def start_link(options) do
+    with {:ok, pool} <- GenServer.start_link(__MODULE__, options, name: options.name) do
+      if options.await, do: await(pool, now(), options.await), else: {:ok, pool}
     end
   end
 
-  @doc "Lists the calling program as ready."
-  @spec join(:ets.tid()) :: true
-  def join(table) do
-    # A program that was killed could not remove its row.
-    for {program, _} <- :ets.tab2list(table), not Process.alive?(program), do: :ets.delete(table, program)
-    :ets.insert(table, {self(), 0})
+  defp await(pool, since, timeout) do
+    waited = now() - since
+
+    case GenServer.call(pool, :health, :infinity) do
+      :up ->
+        {:ok, pool}
+
+      {:starting, _} when waited < timeout ->
+        Process.sleep(@poll_ms)
+        await(pool, since, timeout)
+
+      {_, failure} ->
+        GenServer.stop(pool)
+        {:error, Error.new({:"$no_workers", failure})}
+    end
   end
 
-  @spec set_load(:ets.tid(), non_neg_integer) :: boolean
-  def set_load(table, load), do: :ets.update_element(table, self(), {2, load})
-
-  @spec leave(:ets.tid()) :: true
-  def leave(table) do
-    :ets.delete(table, self())
-  rescue
-    # The pool itself was killed, and its table with it.
-    ArgumentError -> true
+  @doc "A pool that has stopped still counts, so that callers wait for its restart. Workers in the cluster can take over its name."
+  @spec pool?(GenServer.server()) :: boolean
+  def pool?(name) when is_atom(name) do
+    settings(name) != nil and (Process.whereis(name) != nil or Process.whereis(:isthmus_workers) == nil)
   end
 
-  defp count(pool, program) do
-    :ets.update_counter(pool.table, program, 1)
-  rescue
-    # The program has just left, and will pass the request back.
-    ArgumentError -> 0
-  end
+  def pool?(_pid_or_via), do: true
 
-  defp loads(pool) do
-    :ets.tab2list(pool.table)
-  rescue
-    ArgumentError -> []
-  end
-end
+  @spec settings(GenServer.server()) :: %{json_library: module | nil} | nil
+  def settings(pid) when is_pid(pid), do: settings(ask(pid, :name, :infinity))
+  def settings(name), do: :persistent_term.get({__MODULE__, name}, nil)
 
-defmodule Isthmus.Worker.Program do
-  @moduledoc false
-  # Keeps one Node.js program running. It restarts the program by itself, so that crashes do not count toward your
-  # supervisor's restart limit.
-  #
-  # A run is one start of the command. It is over when the command's first process has ended and the channel is closed.
-  use GenServer
-  require Logger
-
-  alias Isthmus.Worker.{Channel, Command, Optional, Pool, Session}
-
-  @tick_ms 250
-  @min_pause_ms 100
-  @max_pause_ms 30_000
-  # How many of its last lines are repeated in the error when a program has stopped.
-  @last_lines 20
-
-  @spec child_spec(term, keyword) :: Supervisor.child_spec()
-  def child_spec(id, options) do
-    %{id: id, start: {GenServer, :start_link, [__MODULE__, options]}, shutdown: options[:shutdown] + 3000}
+  @doc "Returns nil if the pool does not answer."
+  @spec ask(GenServer.server(), :name | :members | :health, timeout) :: term
+  def ask(pool, question, timeout) do
+    GenServer.call(pool, question, timeout)
+  catch
+    :exit, _ -> nil
   end
 
   @impl true
   def init(options) do
     Process.flag(:trap_exit, true)
-    name = Enum.join(options[:command], " ")
+    Logger.metadata(pool: options.name)
+    if options.name, do: :persistent_term.put({__MODULE__, options.name}, %{json_library: options.json_library})
+    Process.send_after(self(), :tick, @tick_ms)
+    state = %{options: options, queue: Queue.new(), roster: %{}, capacity: nil, stopping?: false}
+    {:ok, Map.merge(state, %{watch: Watch.new(options.watch, options.cd), starts: Starts.new(options)})}
+  end
 
-    if options[:name] || Node.alive?() do
-      Process.send_after(self(), :tick, @tick_ms)
-      {:ok, start(%{options: options, name: name, run: nil, session: nil, pause_ms: @min_pause_ms, stopping?: false})}
-    else
-      Logger.warning(
-        "#{name} was not started, because this VM has no node name. Use a pool with name:, or start with --name."
-      )
+  @impl true
+  def handle_call(question, _from, state), do: {:reply, answer(question, state), state}
 
-      :ignore
+  defp answer(:name, state), do: state.options.name
+  defp answer(:members, state), do: if(state.stopping?, do: [], else: Roster.ready(state.roster))
+
+  defp answer(:health, %{starts: starts} = state) do
+    cond do
+      answer(:members, state) != [] -> :up
+      Starts.broken?(starts) -> {:broken, starts.last_failure}
+      true -> {:starting, starts.last_failure}
     end
   end
 
-  @impl true
-  def handle_info(message, state), do: {:noreply, handle(message, state)}
+  defp answer(_other, _state), do: {:error, "Call a pool with Isthmus.Worker.call/3."}
 
-  # Wait for the program, so that it can finish its requests while the node is still up.
   @impl true
-  def terminate(_reason, %{run: nil}), do: :ok
+  def handle_info(message, state), do: {:noreply, dispatch(handle(message, state))}
 
-  def terminate(_reason, state) do
-    if table = state.options[:table], do: Pool.leave(table)
-    Command.stop(state.run.port)
-    Process.send_after(self(), :give_up, state.options[:shutdown] + 1500)
-    await_end(%{state | stopping?: true})
+  # The calls that were accepted are finished first, while the node is still up.
+  @impl true
+  def terminate(_reason, %{options: options} = state) do
+    if options.shutdown != :infinity, do: Process.send_after(self(), :give_up, options.shutdown)
+    state = %{put_in(state.starts.slots, %{}) | stopping?: true}
+    state = run_until(state, &(Queue.size(&1.queue) == 0 or Roster.ready(&1.roster) == []))
+    run_until(retire_all(state, :shutdown), &(&1.roster == %{}))
   end
 
-  defp await_end(%{run: run, session: session} = state) do
-    if run.eof? and session == nil do
-      end_run(run)
+  defp run_until(state, done?) do
+    if done?.(state) do
+      state
     else
       receive do
-        :give_up -> end_run(run)
-        message -> await_end(handle(message, state))
+        {:"$gen_call", from, question} ->
+          GenServer.reply(from, answer(question, state))
+          run_until(state, done?)
+
+        message ->
+          run_until(dispatch(handle(message, state)), done?)
       end
     end
   end
 
-  # Messages from callers
+  # A call to a pool that is stopping is ignored. Its caller sees the exit, and waits for a restart.
+  defp handle({:request, call}, %{stopping?: false} = state) do
+    state = reload(state)
 
-  defp handle({:request, id, caller, ref, frame}, %{session: %{ready?: true} = session, stopping?: false} = state) do
-    %{state | session: Session.request(session, id, caller, ref, frame)}
-  end
-
-  defp handle({:request, _id, _caller, ref, _frame}, state) do
-    send(ref, {ref, {:error, {:not_started, :shutdown}}})
-    state
-  end
-
-  defp handle({:cancel, id}, %{session: %{} = session} = state), do: %{state | session: Session.cancel(session, id)}
-  defp handle({:tell, frame}, %{session: %{} = session} = state), do: %{state | session: Session.tell(session, frame)}
-  defp handle(:flush, %{session: %{} = session} = state), do: %{state | session: Session.flush(session)}
-
-  # The channel
-
-  defp handle({:tcp, input, frame}, %{session: %{channel: %{input: input}} = session} = state) do
-    %{state | session: Session.received(session, frame)}
-  end
-
-  defp handle({:tcp_closed, input}, %{session: %{channel: %{input: input}}} = state),
-    do: check_run(close_session(state))
-
-  defp handle({:channel, listener, channel}, %{run: %{listener: listener}, session: nil} = state) do
-    session = Session.new(channel, state.options[:table], state.name)
-    %{state | session: session, run: %{state.run | connected_at: now(), absent_ms: nil}}
-  end
-
-  defp handle({:channel, _listener, channel}, state) do
-    Channel.close(channel)
-    state
-  end
-
-  # The command
-
-  defp handle({port, {:data, {_, line}}}, state) do
-    {text, status} = Command.read(line)
-    if text != "", do: Logger.info(text)
-
-    case state.run do
-      %{port: ^port} = run ->
-        # The shell now stops what is left of the process group.
-        if status, do: Command.stop(port)
-        lines = if text == "", do: run.lines, else: Enum.take([text | run.lines], @last_lines)
-        check_run(%{state | run: %{run | lines: lines, status: run.status || status}})
-
-      _ ->
-        state
+    case refusal(state) do
+      nil -> %{state | queue: Queue.add(state.queue, call)}
+      reason -> fail(state, call, reason)
     end
   end
 
-  defp handle({port, :eof}, %{run: %{port: port}} = state), do: check_run(put_in(state.run.eof?, true))
-  defp handle({:EXIT, port, _}, %{run: %{port: port}} = state), do: handle({port, :eof}, state)
+  defp handle({:cancel, id}, state) do
+    if program = Roster.owner(state.roster, id) do
+      send(program, {:cancel, id})
+      %{state | roster: Roster.abandon(state.roster, program, id)}
+    else
+      %{state | queue: Queue.cancel(state.queue, id, now())}
+    end
+  end
 
-  defp handle({earlier_port, :eof}, state) do
-    Command.kill(earlier_port)
+  defp handle({:tell, id, frame}, state) do
+    if program = Roster.owner(state.roster, id), do: send(program, {:tell, frame})
     state
   end
 
-  # Timers
+  defp handle({:program, program, event}, state), do: reported(event, program, state)
 
-  defp handle(:start, %{run: nil} = state), do: start(state)
+  defp handle({:EXIT, program, reason}, state) when is_map_key(state.roster, program) do
+    {%{calls: calls}, state} = pop_in(state.roster[program])
 
+    if reason == :normal do
+      # It has accounted for every call that it read, so these were still in its mailbox.
+      Enum.reduce(Map.values(calls), state, &requeue(&2, &1))
+    else
+      state = Enum.reduce(Map.values(calls), state, &fail(&2, &1, :noconnection))
+      failure = %{reason: :killed, text: "lost the Elixir process that ran it", output: "", served?: false}
+      %{state | starts: Starts.failed(state.starts, program, failure)}
+    end
+  end
+
+  defp handle({:timeout, timer, :start}, state) when is_map_key(state.starts.slots, timer) do
+    {program, starts} = Starts.start(state.starts, timer)
+    %{state | starts: starts, roster: Roster.add(state.roster, program)}
+  end
+
+  # Looking for callers that have exited is cheaper than a monitor for each call.
   defp handle(:tick, state) do
     Process.send_after(self(), :tick, @tick_ms)
-    watch(state, state.options[:replace_after])
+
+    for call <- Queue.calls(state.queue) ++ Roster.calls(state.roster),
+        not Process.alive?(call.caller),
+        reduce: reload(state),
+        do: (state -> handle({:cancel, call.id}, state))
+  end
+
+  defp handle(:give_up, state) do
+    for {program, _} <- state.roster, do: send(program, :kill)
+    retire_all(state, :shutdown)
   end
 
   defp handle(_other, state), do: state
 
-  defp start(state) do
-    case {Channel.listen(), state.options[:name]} do
+  defp reported({:ended, id, asks?}, program, state) do
+    roster = Roster.finish(state.roster, program, id)
+    %{state | roster: if(asks?, do: Roster.ask(roster, program), else: roster)}
+  end
+
+  defp reported({:returned, id}, program, state) do
+    call = state.roster[program].calls[id]
+    reported({:ended, id, false}, program, if(call, do: requeue(state, call), else: state))
+  end
+
+  defp reported({:ready, capacity}, program, state) when is_map_key(state.starts.slots, program) do
+    roster = Roster.join(state.roster, program, capacity != nil)
+    %{state | roster: roster, capacity: capacity, starts: Starts.ready(state.starts, program)}
+  end
+
+  defp reported({:ready, _capacity}, _retired, state), do: state
+  defp reported(:asks, program, state), do: %{state | roster: Roster.ask(state.roster, program)}
+  defp reported({:draining, why}, program, state), do: leave(state, program, Starts.replace(state.starts, program, why))
+  defp reported({:failed, why}, program, state), do: leave(state, program, Starts.failed(state.starts, program, why))
+
+  defp reported({:disconnected, served?}, program, state) do
+    leave(
+      state,
+      program,
+      if(served? and state.roster[program].ready?, do: Starts.ran(state.starts), else: state.starts)
+    )
+  end
+
+  defp refusal(state) do
+    case answer(:health, state) do
+      :up -> if full?(state), do: {:not_started, :overloaded}
+      {:broken, failure} -> {:"$no_workers", failure}
+      {:starting, _} -> nil
+    end
+  end
+
+  defp full?(%{capacity: nil}), do: false
+
+  defp full?(%{queue: queue, options: %{pool_size: size}} = state) do
+    Queue.size(queue) + Roster.running(state.roster) >= size * state.capacity or
+      queue.bytes > size * @max_queued_bytes_per_program
+  end
+
+  defp dispatch(state) do
+    if program = Queue.size(state.queue) > 0 && Roster.choose(state.roster) do
+      {call, queue} = Queue.take(state.queue, now())
+      Ticket.stamp(call.ticket)
+      send(program, {:request, call.id, call.ref, call.frame})
+      state = %{state | queue: queue, roster: Roster.assign(state.roster, program, call)}
+      spent? = state.roster[program].count == state.options.max_calls and not state.stopping?
+      dispatch(if spent?, do: retire(state, program, :max_calls), else: state)
+    else
+      state
+    end
+  end
+
+  defp requeue(state, call) do
+    Ticket.clear(call.ticket)
+    %{state | queue: Queue.add(state.queue, call)}
+  end
+
+  defp fail(state, %{ref: ref}, reason) do
+    send(ref, {ref, {:error, reason}})
+    state
+  end
+
+  defp reload(state) when state.options.watch == [] or state.stopping?, do: state
+
+  defp reload(state) do
+    case Watch.check(state.watch) do
+      {:same, watch} -> %{state | watch: watch}
+      # The failures of the old code, and their pauses, say nothing about the new code.
+      {:changed, watch} -> %{retire_all(state, :changed) | watch: watch, starts: Starts.new(state.options)}
+    end
+  end
+
+  defp retire_all(state, why), do: Enum.reduce(Map.keys(state.roster), state, &retire(&2, &1, why))
+
+  defp retire(state, program, why) do
+    send(program, :retire)
+    reported({:draining, why}, program, state)
+  end
+
+  defp leave(state, program, starts), do: %{state | roster: Roster.leave(state.roster, program), starts: starts}
+
+  defp now, do: System.monotonic_time(:millisecond)
+end
+
+defmodule Isthmus.Worker.Program do
+  @moduledoc false
+  # Runs the command once for a `Pool`, and exits when its processes have ended and its channel is closed.
+  #
+  # A program that the pool retires gets SIGTERM only when no caller waits for it any more. Libraries such as Puppeteer
+  # listen for that signal too, and would otherwise fail the calls in flight.
+  use GenServer
+  require Logger
+
+  alias Isthmus.Worker.{Channel, Command, Options, Output, Requests, Session}
+
+  @tick_ms 250
+  # How long we wait for something that normally follows at once, such as the exit after the channel has closed.
+  @grace_ms 1000
+  # How long a program that has closed its channel may clean up before it gets SIGTERM.
+  @linger_ms 15_000
+
+  # `phase` goes from :running through :retiring and :signalled to :killed, and may skip steps.
+  defstruct [:options, :pool, :output, :port, :listener, :session, :status, :limit, :connected_at] ++
+              [phase: :running, age_ms: 0, eof?: false, served?: false, was_ready?: false, reported?: false]
+
+  @typedoc "`served?` is false if the start has failed."
+  @type failure :: %{reason: term, text: String.t(), output: String.t(), served?: boolean}
+
+  @doc "The calling pool gets messages `{:program, pid, event}`. `limit` is how long the start may take."
+  @spec start_link(map, timeout) :: GenServer.on_start()
+  def start_link(options, limit) do
+    GenServer.start_link(__MODULE__, %__MODULE__{options: options, pool: self(), limit: limit})
+  end
+
+  @impl true
+  def init(state) do
+    Process.flag(:trap_exit, true)
+    Logger.metadata(pool: state.options.name)
+    Process.send_after(self(), :tick, @tick_ms)
+    {:ok, %{state | output: Output.new(state.options)}, {:continue, :open}}
+  end
+
+  @impl true
+  def handle_continue(:open, state) do
+    case {Channel.listen(), state.options.name} do
       {{:ok, listener}, _} ->
-        open(state, listener)
+        open(%{state | listener: listener})
 
       {{:error, reason}, nil} ->
-        Logger.warning("#{state.name} will not be replaced if it hangs, because it #{no_socket(reason)}")
-        open(state, nil)
+        Logger.warning(
+          "#{Options.label(state.options)} will not be replaced if it hangs, because it #{no_socket(reason)}"
+        )
+
+        open(state)
 
       {{:error, reason}, _pool} ->
-        restart(state, {:socket, reason}, no_socket(reason), false, [])
+        {:stop, :normal, fail(state, {:socket, reason}, no_socket(reason))}
     end
   end
 
   defp no_socket(reason), do: "cannot get a socket in the temporary folder (#{reason}; set TMPDIR)"
 
-  defp open(state, listener) do
-    run = %{port: Command.open(state.options, listener), listener: listener, opened_at: now(), lines: []}
-    %{state | run: Map.merge(run, %{status: nil, eof?: false, connected_at: nil, absent_ms: nil, served?: false})}
+  defp open(state) do
+    case Command.open(state.options, state.listener) do
+      {:ok, port} -> {:noreply, %{state | port: port}}
+      {:error, reason, text} -> {:stop, :normal, fail(state, reason, "cannot start, because #{text}")}
+    end
   end
 
-  defp watch(%{stopping?: false, session: %{} = session} = state, limit) do
-    session = Session.tick(session, @tick_ms)
-
-    if fault = Session.fault(session, limit),
-      do: replace(%{state | session: session}, fault),
-      else: %{state | session: session}
+  @impl true
+  def handle_info(message, state) do
+    state = advance(handle(message, state))
+    if state.eof? and state.session == nil, do: {:stop, :normal, state}, else: {:noreply, state}
   end
 
-  # A pool's program that has closed its channel but keeps running is of no use either.
-  defp watch(%{stopping?: false, run: %{absent_ms: ms}} = state, limit) when is_integer(ms) and is_integer(limit) do
-    if ms >= limit, do: replace(state, :silent), else: put_in(state.run.absent_ms, ms + @tick_ms)
+  @impl true
+  def terminate(_reason, state) do
+    if state.eof?, do: Command.kill(state.port)
+    if state.listener, do: Channel.stop_listening(state.listener)
+    Output.close(state.output)
   end
 
-  defp watch(state, _limit), do: state
+  # Messages from the pool
 
-  defp replace(state, fault) do
-    end_run(state.run)
-    what = if fault == :silent, do: "silent", else: "full of abandoned requests"
-    text = "was killed, because it had been #{what} for #{state.options[:replace_after]} ms"
-    restart(close_session(state), fault, text, true, [])
+  defp handle({:request, id, ref, frame}, %{session: %{} = session} = state) do
+    %{state | session: Session.request(session, id, ref, frame)}
   end
 
-  defp close_session(%{session: nil} = state), do: state
+  defp handle({:request, id, _ref, _frame}, state), do: report(state, {:returned, id})
+  defp handle({:cancel, id}, %{session: %{} = session} = state), do: %{state | session: Session.cancel(session, id)}
+  defp handle({:tell, frame}, %{session: %{} = session} = state), do: %{state | session: Session.tell(session, frame)}
+  defp handle(:retire, %{phase: :running} = state), do: %{state | phase: :retiring}
+  defp handle(:kill, state), do: kill(state)
 
-  defp close_session(%{session: session, run: run} = state) do
-    Session.close(session)
-    # A program that crashes by itself right after it has connected has not really started.
-    served? = run.served? or session.used? or now() - run.connected_at >= 1000
-    %{state | session: nil, run: %{run | served?: served?, absent_ms: if(session.table && session.ready?, do: 0)}}
+  # The channel
+
+  defp handle({:tcp, input, frame}, %{session: %{channel: %{input: input}}} = state) do
+    received(:erlang.binary_to_term(frame), state)
   end
 
-  defp check_run(%{run: run, session: nil, stopping?: false} = state) when run.status != nil or run.eof? do
-    # Processes that still hold the output get until `:eof`, or until the shell kills them.
-    if run.eof?, do: Command.kill(run.port)
-    if run.listener, do: Channel.stop_listening(run.listener)
-    # A program with an older client never connects, so its uptime has to do.
-    served? = run.served? or now() - run.opened_at > @max_pause_ms
-    status = with text when text != nil <- run.status, {number, _} <- Integer.parse(text), do: number
-    restart(state, {:status, status}, "stopped (status #{status || "unknown"})", served?, run.lines)
+  defp handle({:tcp_closed, input}, %{session: %{channel: %{input: input}}} = state) do
+    close_session(state, Requests.maybe_started(state.session.requests))
   end
 
-  defp check_run(state), do: state
-
-  defp end_run(run) do
-    Command.kill(run.port)
-    if run.listener, do: Channel.stop_listening(run.listener)
+  defp handle({:channel, channel}, %{session: nil} = state) when state.options.name == nil or not state.was_ready? do
+    session = Session.new(channel, state.options.name && state.pool, state.options.max_memory)
+    %{state | session: session, connected_at: state.age_ms}
   end
 
-  defp restart(state, reason, text, served?, lines) do
-    pause_ms = if served?, do: @min_pause_ms, else: state.pause_ms
-    output = if lines == [], do: [], else: [". Its last output was:" | Enum.reverse(lines)]
-    Logger.error(["#{state.name} #{text}, and starts again in #{pause_ms} ms" | Enum.intersperse(output, "\n")])
-    metadata = %{name: state.options[:name], command: state.options[:command], reason: reason}
-    Optional.emit([:program, :exit], %{pause_ms: pause_ms}, metadata)
-    Process.send_after(self(), :start, pause_ms)
-    %{state | run: nil, pause_ms: min(pause_ms * 2, @max_pause_ms)}
+  # A wrapper such as `node --watch` has restarted the program. In a pool, a fresh command takes its place.
+  defp handle({:channel, channel}, state) do
+    Channel.close(channel)
+    if state.session, do: state, else: handle(:retire, drained(state))
   end
 
-  defp now, do: System.monotonic_time(:millisecond)
+  # The command
+
+  defp handle({port, {:data, data}}, %{port: port} = state) do
+    {text, status} = Command.read(data)
+    %{state | output: Output.print(state.output, text), status: state.status || status}
+  end
+
+  defp handle({port, :eof}, %{port: port} = state), do: %{state | eof?: true}
+  defp handle({:EXIT, port, _}, %{port: port} = state), do: %{state | eof?: true}
+
+  # Timers
+
+  defp handle(:tick, state) do
+    Process.send_after(self(), :tick, @tick_ms)
+    check(%{state | age_ms: state.age_ms + @tick_ms, session: state.session && Session.tick(state.session, @tick_ms)})
+  end
+
+  defp handle({Output, timer}, state), do: %{state | output: Output.timeout(state.output, timer)}
+  defp handle(:disconnected, state), do: fail(state, :disconnected, "has stopped serving, but did not exit")
+  defp handle(:skip_abandoned, %{session: %{requests: requests}} = state) when requests != %{}, do: kill(state)
+
+  # Something that we could not kill holds the output or the channel, and may still start any request.
+  defp handle(:let_go, %{session: nil} = state), do: %{state | eof?: true}
+  defp handle(:let_go, state), do: handle(:let_go, close_session(state, Map.keys(state.session.requests)))
+  defp handle(_other, state), do: state
+
+  defp received({:log, stack}, state), do: %{state | output: Output.error(state.output, stack)}
+  defp received({:closing, started}, state), do: close_session(state, started)
+  defp received(:max_memory, state), do: handle(:retire, report(state, {:draining, :max_memory}))
+  defp received(:draining, state), do: drained(state)
+
+  defp received(message, state) do
+    session = Session.received(state.session, message)
+    %{state | session: session, was_ready?: state.was_ready? or session.ready?}
+  end
+
+  # Without a pause, a program that always drains at once would be started over and over.
+  defp drained(state) do
+    if served?(state),
+      do: report(state, {:draining, :drained}),
+      else: fail(state, :drained, "drained right after its start")
+  end
+
+  defp advance(%{session: nil, status: status} = state) when is_integer(status) or (state.eof? and status == nil) do
+    hint = if status == 0 and state.options.name != nil and not state.was_ready?, do: " without calling serve()"
+    state = signal(fail(state, {:status, status}, "stopped (status #{status || "unknown"})#{hint}"))
+    Command.stop_helpers(state.port)
+    %{state | status: :handled}
+  end
+
+  defp advance(%{phase: :retiring, session: session} = state) do
+    if session && Requests.awaited?(session.requests, Map.keys(session.requests)), do: state, else: signal(state)
+  end
+
+  defp advance(state), do: state
+
+  defp check(%{phase: phase} = state) when phase in [:signalled, :killed], do: state
+
+  # A program that joins the cluster has no limit, because it may never call `serve`.
+  defp check(%{was_ready?: false} = state) when state.options.name != nil and state.age_ms >= state.limit do
+    kill(fail(state, :start_timeout, "was killed, because it had not called serve() within #{state.limit} ms"))
+  end
+
+  defp check(%{options: %{replace_after: limit}} = state) do
+    if fault = state.session && Session.fault(state.session, limit) do
+      what = if fault == :silent, do: "silent", else: "full of abandoned requests"
+      kill(fail(%{state | served?: true}, fault, "was killed, because it had been #{what} for #{limit} ms"))
+    else
+      state
+    end
+  end
+
+  defp signal(%{phase: phase} = state) when phase in [:signalled, :killed], do: state
+
+  defp signal(state) do
+    Command.stop(state.port)
+    Process.send_after(self(), :skip_abandoned, @grace_ms)
+    if state.options.shutdown != :infinity, do: Process.send_after(self(), :kill, state.options.shutdown)
+    %{state | phase: :signalled, reported?: true}
+  end
+
+  # The session stays open, because only the end of the channel proves that a request will not start.
+  defp kill(state) do
+    Command.kill(state.port)
+    Process.send_after(self(), :let_go, 2 * @grace_ms)
+    %{state | phase: :killed, reported?: true}
+  end
+
+  defp close_session(state, started) do
+    # We are about to send SIGTERM, after which an exit no longer counts as a crash.
+    crashed? = state.phase == :retiring and Requests.awaited?(state.session.requests, started)
+    state = if crashed?, do: fail(state, :crashed, "stopped while it was draining"), else: state
+    report(state, {:disconnected, served?(state)})
+    Session.close(state.session, started)
+
+    if state.options.name && state.was_ready? do
+      Process.send_after(self(), :disconnected, @grace_ms)
+      Process.send_after(self(), :retire, @linger_ms)
+    end
+
+    %{state | session: nil, served?: served?(state)}
+  end
+
+  # A program that crashes by itself right after it has connected has not really started. One that joins the cluster
+  # with an older client never connects, so its uptime has to do.
+  defp served?(%{served?: true}), do: true
+  defp served?(%{session: nil} = state), do: state.options.name == nil and state.age_ms > 30_000
+
+  defp served?(%{session: session} = state),
+    do: session.used? or (session.ready? and state.age_ms - state.connected_at >= 1000)
+
+  defp fail(%{reported?: true} = state, _reason, _text), do: state
+
+  defp fail(state, reason, text) do
+    failure = %{reason: reason, text: text, output: Output.last(state.output), served?: served?(state)}
+    report(%{state | reported?: true}, {:failed, failure})
+  end
+
+  defp report(state, event) do
+    send(state.pool, {:program, self(), event})
+    state
+  end
+end
+
+defmodule Isthmus.Worker.Queue do
+  @moduledoc false
+  # The calls that wait for a program of their pool, ordered by their IDs. A call that a program hands back therefore
+  # gets its old place.
+
+  # The queue counts as overloaded for this long after a caller has given up on a waiting call.
+  @overload_ms 1000
+
+  defstruct calls: :gb_trees.empty(), bytes: 0, gave_up: nil
+
+  @typedoc "The caller has encoded `frame`, so processes share a large one instead of copying it."
+  @type call :: %{id: pos_integer, caller: pid, ref: reference, frame: iodata, since: integer, ticket: term}
+  @type t :: %__MODULE__{}
+
+  @spec new() :: t
+  def new, do: %__MODULE__{}
+
+  @spec size(t) :: non_neg_integer
+  def size(queue), do: :gb_trees.size(queue.calls)
+
+  @spec calls(t) :: [call]
+  def calls(queue), do: :gb_trees.values(queue.calls)
+
+  @spec add(t, call) :: t
+  def add(queue, call) do
+    %{queue | calls: :gb_trees.insert(call.id, call, queue.calls), bytes: queue.bytes + IO.iodata_length(call.frame)}
+  end
+
+  @spec cancel(t, pos_integer, integer) :: t
+  def cancel(queue, id, now) do
+    case :gb_trees.lookup(id, queue.calls) do
+      {:value, call} -> %{delete(queue, call) | gave_up: {now, now - call.since}}
+      :none -> queue
+    end
+  end
+
+  @doc """
+  Normally the oldest call is next. Under overload its caller is about to time out, and keeping to the order would make
+  every reply too late. The newest call is then next, unless the oldest has a more patient caller.
+  """
+  @spec take(t, integer) :: {call, t}
+  def take(queue, now) do
+    {_, oldest} = :gb_trees.smallest(queue.calls)
+    call = if hopeless?(oldest, queue.gave_up, now), do: elem(:gb_trees.largest(queue.calls), 1), else: oldest
+    {call, delete(queue, call)}
+  end
+
+  defp hopeless?(_call, nil, _now), do: false
+  defp hopeless?(call, {at, waited}, now), do: now - at <= @overload_ms and now - call.since <= 2 * waited
+
+  defp delete(queue, call) do
+    %{queue | calls: :gb_trees.delete(call.id, queue.calls), bytes: queue.bytes - IO.iodata_length(call.frame)}
+  end
 end
 
 defmodule Isthmus.Worker.Requests do
   @moduledoc false
-  # The requests that a pool's program has not answered, by their IDs.
-  #
-  # A cancelled request stays here, without its caller, until the program has ended it. So a blocked program counts as
-  # busy. The program announces each request that it starts, except the oldest, so we assume that the oldest has started.
+  # The requests that a pool's program has not answered, by their IDs. A cancelled request stays here, without its
+  # caller's alias, until the program has ended it.
 
-  @type request :: %{order: integer, caller: pid | nil, ref: reference, started?: boolean}
-  @type t :: %{pos_integer => request}
+  @type t :: %{pos_integer => %{order: integer, ref: reference | nil, started?: boolean}}
 
-  @spec add(t, pos_integer, pid, reference) :: t
-  def add(requests, id, caller, ref) do
-    Map.put(requests, id, %{order: System.unique_integer([:monotonic]), caller: caller, ref: ref, started?: false})
+  @spec add(t, pos_integer, reference) :: t
+  def add(requests, id, ref) do
+    Map.put(requests, id, %{order: System.unique_integer([:monotonic]), ref: ref, started?: false})
   end
 
   @spec started(t, pos_integer) :: t
   def started(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | started?: true})
 
   @spec cancel(t, pos_integer) :: t
-  def cancel(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | caller: nil})
+  def cancel(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | ref: nil})
 
-  @doc "Passes an answer to the caller. Any answer but a stream's value ends the request."
-  @spec answer(t, pos_integer, :value | :reply | :error, term) :: t
+  @doc "Passes an answer to the caller, if it still waits."
+  @spec answer(t, pos_integer, :value | :reply | :error, term) :: term
   def answer(requests, id, kind, term) do
-    with %{^id => %{ref: ref}} <- requests, do: send(ref, {ref, {kind, term}})
-    if kind == :value, do: requests, else: Map.delete(requests, id)
+    with %{^id => %{ref: ref}} when ref != nil <- requests, do: send(ref, {ref, {kind, term}})
   end
 
-  @doc "Returns the requests whose callers have exited. Looking now and then is cheaper than a monitor for each call."
-  @spec orphans(t) :: [pos_integer]
-  def orphans(requests), do: for({id, %{caller: caller}} <- requests, caller && not Process.alive?(caller), do: id)
+  @doc "Whether a caller waits for one of these requests."
+  @spec awaited?(t, [pos_integer]) :: boolean
+  def awaited?(requests, ids), do: Enum.any?(ids, &requests[&1][:ref])
 
-  @doc "Whether a caller waits for a request that may have started."
-  @spec awaited?(t) :: boolean
-  def awaited?(requests), do: Enum.any?(with_oldest_started(requests), &(&1.started? and &1.caller != nil))
+  @doc "The program announces each request that it starts, except the oldest, which saves a write for most calls."
+  @spec maybe_started(t) :: [pos_integer]
+  def maybe_started(requests) do
+    oldest = Enum.min_by(Map.keys(requests), &requests[&1].order, fn -> nil end)
+    for {id, request} <- requests, request.started? or id == oldest, do: id
+  end
+end
 
-  @doc "Ends all requests, because the program is gone. Callers try another program with those that did not start."
-  @spec fail(t) :: :ok
-  def fail(requests) do
-    Enum.each(with_oldest_started(requests), fn %{ref: ref, started?: started?} ->
-      send(ref, {ref, {:error, if(started?, do: :noconnection, else: {:not_started, :shutdown})}})
+defmodule Isthmus.Worker.Roster do
+  @moduledoc false
+  # A pool's programs, including those that start or drain, and the calls that each of them has.
+  #
+  # `turn` is set while a program asks for a call, and is lower for the one that asked first. A client of 0.5 never asks,
+  # because it has a queue of its own, so its turn is `:always`.
+
+  alias Isthmus.Worker.Queue
+
+  @type t :: %{pid => map}
+
+  @spec add(t, pid) :: t
+  def add(roster, pid), do: Map.put(roster, pid, %{ready?: false, turn: nil, calls: %{}, abandoned: [], count: 0})
+
+  @spec join(t, pid, boolean) :: t
+  def join(roster, pid, asks?), do: Map.update!(roster, pid, &%{&1 | ready?: true, turn: unless(asks?, do: :always)})
+
+  @spec leave(t, pid) :: t
+  def leave(roster, pid), do: Map.update!(roster, pid, &%{&1 | ready?: false})
+
+  @spec ask(t, pid) :: t
+  def ask(roster, pid), do: Map.update!(roster, pid, &%{&1 | turn: System.unique_integer([:monotonic])})
+
+  @spec ready(t) :: [pid]
+  def ready(roster), do: for({pid, %{ready?: true}} <- roster, do: pid)
+
+  @doc "How many handlers the ready programs are running."
+  @spec running(t) :: non_neg_integer
+  def running(roster), do: Enum.sum(for {_, %{ready?: true} = program} <- roster, do: load(program))
+
+  @spec calls(t) :: [Queue.call()]
+  def calls(roster), do: Enum.flat_map(roster, fn {_, program} -> Map.values(program.calls) end)
+
+  @spec owner(t, pos_integer) :: pid | nil
+  def owner(roster, id), do: Enum.find_value(roster, fn {pid, program} -> is_map_key(program.calls, id) && pid end)
+
+  @doc "Of the programs that ask, returns the one with the fewest calls, because a handler that has yielded may yet block."
+  @spec choose(t) :: pid | nil
+  def choose(roster) do
+    case for({pid, program} <- :maps.to_list(roster), program.ready? && program.turn, do: {rank(program), pid}) do
+      [] -> nil
+      ranks -> elem(:lists.min(ranks), 1)
+    end
+  end
+
+  defp rank(%{turn: :always} = program), do: {load(program), program.count}
+  defp rank(program), do: {map_size(program.calls), program.turn}
+
+  defp load(program), do: map_size(program.calls) + length(program.abandoned)
+
+  @spec assign(t, pid, Queue.call()) :: t
+  def assign(roster, pid, call) do
+    Map.update!(roster, pid, fn program ->
+      turn = if program.turn == :always, do: :always
+      %{program | turn: turn, calls: Map.put(program.calls, call.id, call), count: program.count + 1}
     end)
   end
 
-  defp with_oldest_started(requests) do
-    requests |> Map.values() |> Enum.sort_by(& &1.order) |> List.update_at(0, &%{&1 | started?: true})
+  @spec abandon(t, pid, pos_integer) :: t
+  def abandon(roster, pid, id) do
+    Map.update!(roster, pid, &%{&1 | calls: Map.delete(&1.calls, id), abandoned: [id | &1.abandoned]})
+  end
+
+  @spec finish(t, pid, pos_integer) :: t
+  def finish(roster, pid, id) do
+    Map.update!(roster, pid, &%{&1 | calls: Map.delete(&1.calls, id), abandoned: List.delete(&1.abandoned, id)})
   end
 end
 
@@ -1093,20 +1691,17 @@ defmodule Isthmus.Worker.Session do
   # What a `Program` knows about the program that is connected to its channel: its requests, and whether it hangs.
   #
   # A pool's requests pass through the session. A program that has joined the cluster gets its requests directly, and
-  # tells us who waits for them as `{caller, worker}`. `workers/supervisor.ts` in `@isthmus/client` is the other end.
-  require Logger
+  # tells us who waits for them as `{caller, worker}`. `worker-supervisor.ts` in `@isthmus/client` is the other end.
 
-  alias Isthmus.Worker.{Channel, Pool, Requests}
+  alias Isthmus.Worker.{Channel, Requests}
 
-  # A program that has left this much unread gets no more requests.
+  # A client of 0.5 gets requests without asking, but no more once it has left this much unread.
   @max_unsent_bytes 64 * 1024 * 1024
 
   defstruct [
     :channel,
-    :table,
-    :name,
+    :pool,
     requests: %{},
-    outbox: [],
     callers: [],
     ready?: false,
     used?: false,
@@ -1117,21 +1712,19 @@ defmodule Isthmus.Worker.Session do
 
   @type t :: %__MODULE__{}
 
-  @doc "`table` is that of the pool, if there is one."
-  @spec new(Channel.t(), :ets.tid() | nil, String.t()) :: t
-  def new(channel, table, name) do
+  @doc "`pool` is nil for a program that joins the cluster."
+  @spec new(Channel.t(), pid | nil, pos_integer | :infinity) :: t
+  def new(channel, pool, max_memory) do
     Channel.activate(channel)
-    ping(%__MODULE__{channel: channel, table: table, name: name})
+    if pool, do: Channel.write(channel, Channel.frame(0, {:hello, max_memory}))
+    ping(%__MODULE__{channel: channel, pool: pool})
   end
 
-  @spec request(t, pos_integer, pid, reference, iodata) :: t
-  def request(session, id, caller, ref, frame) do
-    if session.requests != %{} and Channel.unsent_bytes(session.channel) > @max_unsent_bytes do
-      send(ref, {ref, {:error, {:not_started, :overloaded}}})
-      session
-    else
-      tell(%{session | requests: Requests.add(session.requests, id, caller, ref), used?: true}, frame)
-    end
+  @spec request(t, pos_integer, reference, iodata) :: t
+  def request(session, id, ref, frame) do
+    full? = session.requests != %{} and Channel.unsent_bytes(session.channel) > @max_unsent_bytes
+    session = %{session | requests: Requests.add(session.requests, id, ref), used?: true}
+    if full?, do: handle({:error, id, {:not_started, :overloaded}}, session), else: tell(session, frame)
   end
 
   @spec cancel(t, pos_integer) :: t
@@ -1141,31 +1734,22 @@ defmodule Isthmus.Worker.Session do
 
   def cancel(session, _id), do: session
 
-  @doc "Sends a frame. While the program is busy, frames are collected and written together after a `:flush` message."
   @spec tell(t, iodata) :: t
-  def tell(%{outbox: []} = session, frame) when map_size(session.requests) <= 1 do
+  def tell(session, frame) do
     Channel.write(session.channel, frame)
     session
   end
 
-  def tell(session, frame) do
-    if session.outbox == [], do: send(self(), :flush)
-    %{session | outbox: [session.outbox, frame]}
-  end
+  @spec received(t, term) :: t
+  def received(session, message), do: handle(message, %{session | silent_ms: 0})
 
-  @spec flush(t) :: t
-  def flush(session) do
-    Channel.write(session.channel, session.outbox)
-    %{session | outbox: []}
-  end
-
-  @spec received(t, binary) :: t
-  def received(session, frame), do: handle(:erlang.binary_to_term(frame), %{session | silent_ms: 0})
+  defp handle({:hello, capacity}, session), do: report(%{session | ready?: true}, {:ready, capacity})
+  defp handle(:next, session), do: report(session, :asks)
 
   defp handle({:pong, stuck_ms, callers}, session) do
-    if session.table && not session.ready?, do: Pool.join(session.table)
-    # This also corrects the count if a caller died between choosing us and sending its request.
-    update_load(%{session | ready?: true, pinged?: false, stuck_ms: stuck_ms, callers: callers})
+    # A client of 0.5 has ignored our greeting.
+    unless session.ready?, do: report(session, {:ready, nil})
+    %{session | ready?: true, pinged?: false, stuck_ms: stuck_ms, callers: callers}
   end
 
   defp handle({:started, id}, session), do: %{session | requests: Requests.started(session.requests, id)}
@@ -1174,26 +1758,37 @@ defmodule Isthmus.Worker.Session do
     %{session | callers: [caller | session.callers], ready?: true, used?: true}
   end
 
-  defp handle({:log, stack}, session) do
-    Logger.error("A handler of #{session.name} failed: #{stack}")
-    session
+  defp handle({:value, id, term}, session) do
+    Requests.answer(session.requests, id, :value, term)
+    %{session | stuck_ms: 0}
   end
 
-  defp handle({kind, id, term}, session) do
-    # A stuck program still refuses requests and drops cancelled ones, so only other answers show that it has recovered.
+  defp handle({:error, id, {:not_started, :shutdown}}, session) do
+    # This is the only sign that a client of 0.5 drains.
+    if Requests.awaited?(session.requests, [id]), do: report(session, {:draining, :drained})
+    report(%{session | requests: Map.delete(session.requests, id)}, {:returned, id})
+  end
+
+  defp handle({kind, id, term}, session), do: finish(session, kind, id, term, false)
+  defp handle({kind, id, term, :next}, session), do: finish(session, kind, id, term, true)
+
+  # The pool hears first, so that it has room when the same caller calls again.
+  defp finish(session, kind, id, term, asks?) do
+    report(session, {:ended, id, asks?})
+    Requests.answer(session.requests, id, kind, term)
+    # A stuck program still refuses requests, so only other answers show that it has recovered.
     stuck_ms = if match?({:error, {:not_started, _}}, {kind, term}), do: session.stuck_ms, else: 0
-    update_load(%{session | requests: Requests.answer(session.requests, id, kind, term), stuck_ms: stuck_ms})
+    %{session | requests: Map.delete(session.requests, id), stuck_ms: stuck_ms}
   end
 
-  defp update_load(session) do
-    if session.table, do: Pool.set_load(session.table, map_size(session.requests))
+  defp report(session, event) do
+    if session.pool, do: send(session.pool, {:program, self(), event})
     session
   end
 
   @doc "Silence is counted in ticks and not by the clock, so that a pause of this VM is not held against the program."
   @spec tick(t, pos_integer) :: t
   def tick(session, ms) do
-    session = Enum.reduce(Requests.orphans(session.requests), session, &cancel(&2, &1))
     if session.pinged?, do: %{session | silent_ms: session.silent_ms + ms}, else: ping(session)
   end
 
@@ -1210,8 +1805,8 @@ defmodule Isthmus.Worker.Session do
     end
   end
 
-  defp awaited?(%{table: nil} = session), do: Enum.any?(session.callers, &waits?(&1, session.silent_ms))
-  defp awaited?(session), do: Requests.awaited?(session.requests)
+  defp awaited?(%{pool: nil} = session), do: Enum.any?(session.callers, &waits?(&1, session.silent_ms))
+  defp awaited?(session), do: Requests.awaited?(session.requests, Requests.maybe_started(session.requests))
 
   # A caller waits for as long as it monitors the worker.
   defp waits?({caller, worker}, silent_ms) do
@@ -1235,10 +1830,170 @@ defmodule Isthmus.Worker.Session do
     _, _ -> :unknown
   end
 
-  @spec close(t) :: :ok
-  def close(session) do
-    if session.table, do: Pool.leave(session.table)
-    Requests.fail(session.requests)
+  @doc "Fails the requests that have `started`, and hands the others back to the pool."
+  @spec close(t, [pos_integer]) :: :ok
+  def close(session, started) do
+    for {id, _} <- session.requests do
+      if id in started, do: finish(session, :error, id, :noconnection, false), else: report(session, {:returned, id})
+    end
+
     Channel.close(session.channel)
   end
+end
+
+defmodule Isthmus.Worker.Starts do
+  @moduledoc false
+  # Decides when a pool starts its programs, and remembers how those starts went.
+  #
+  # There is a slot for each of the `pool_size` programs. Its key is the program's pid, or between two programs the timer
+  # that sends the pool `{:timeout, timer, :start}`. A program that drains has no slot, so its successor starts at once.
+  require Logger
+
+  alias Isthmus.Worker.{Optional, Options, Program}
+
+  @min_pause_ms 100
+  @max_pause_ms 30_000
+  # A pool is broken when no program has run for this long, and this many starts have failed.
+  @broken_ms 5000
+  @broken_starts 3
+
+  defstruct [:options, :ran_at, :last_failure, failures: 0, slots: %{}]
+
+  @type t :: %__MODULE__{}
+
+  @spec new(map) :: t
+  def new(options) do
+    slot = %{pause_ms: @min_pause_ms, limit: options.replace_after, since: nil}
+    Enum.reduce(1..options.pool_size, ran(%__MODULE__{options: options}), fn _, starts -> schedule(starts, slot, 0) end)
+  end
+
+  @spec start(t, reference) :: {pid, t}
+  def start(starts, timer) do
+    {slot, starts} = pop_in(starts.slots[timer])
+    {:ok, program} = Program.start_link(starts.options, slot.limit)
+    {program, put_in(starts.slots[program], %{slot | since: now()})}
+  end
+
+  @doc "The program has called `serve`. If that took long, its successor will need as much time."
+  @spec ready(t, pid) :: t
+  def ready(starts, program) do
+    update_in(starts.slots[program], &%{&1 | limit: max(starts.options.replace_after, 2 * (now() - &1.since))})
+  end
+
+  @doc "Notes that a program has worked until now."
+  @spec ran(t) :: t
+  def ran(starts), do: %{starts | ran_at: now(), failures: 0, last_failure: nil}
+
+  @doc "Starts the successor of a program that drains."
+  @spec replace(t, pid, atom) :: t
+  def replace(starts, program, reason) when is_map_key(starts.slots, program) do
+    {slot, starts} = pop_in(starts.slots[program])
+    emit(starts, reason, 0)
+    schedule(ran(starts), %{slot | pause_ms: @min_pause_ms}, 0)
+  end
+
+  def replace(starts, _program, _reason), do: starts
+
+  @spec failed(t, pid, Program.failure()) :: t
+  def failed(starts, program, failure) when is_map_key(starts.slots, program) do
+    {slot, starts} = pop_in(starts.slots[program])
+    pause_ms = if failure.served?, do: @min_pause_ms, else: slot.pause_ms
+    limit = if failure.reason == :start_timeout, do: 2 * slot.limit, else: slot.limit
+    Logger.error(describe(starts, failure, ", and starts again in #{pause_ms} ms"))
+    emit(starts, failure.reason, pause_ms)
+    starts = if failure.served?, do: ran(starts), else: %{starts | failures: starts.failures + 1}
+    slot = %{slot | pause_ms: min(2 * pause_ms, @max_pause_ms), limit: limit}
+    schedule(%{starts | last_failure: describe(starts, failure, "")}, slot, pause_ms)
+  end
+
+  def failed(starts, _program, failure) do
+    if failure.reason not in [{:status, 0}, :disconnected], do: Logger.error(describe(starts, failure, ""))
+    starts
+  end
+
+  @doc "Whether waiting is pointless, given that no program is ready."
+  @spec broken?(t) :: boolean
+  def broken?(starts), do: starts.failures >= @broken_starts and now() - starts.ran_at >= @broken_ms
+
+  defp schedule(starts, slot, ms), do: put_in(starts.slots[:erlang.start_timer(ms, self(), :start)], slot)
+
+  defp describe(starts, failure, consequence) do
+    output = if failure.output == "", do: "", else: ". Its last output was:\n#{failure.output}"
+    "#{Options.label(starts.options)} #{failure.text}#{consequence}#{output}"
+  end
+
+  defp emit(%{options: options}, reason, ms) do
+    Optional.emit([:program, :exit], %{pause_ms: ms}, %{name: options.name, command: options.command, reason: reason})
+  end
+
+  defp now, do: System.monotonic_time(:millisecond)
+end
+
+defmodule Isthmus.Worker.Ticket do
+  @moduledoc false
+  # Records when a request was handed to a replica. The caller and the pool share it in memory, so it costs no message,
+  # and the caller can still read it after the pool has exited.
+
+  @type t :: :atomics.atomics_ref()
+
+  @spec new() :: t
+  def new, do: :atomics.new(1, [])
+
+  @spec stamp(t) :: :ok
+  def stamp(ticket), do: :atomics.put(ticket, 1, System.monotonic_time())
+
+  @spec clear(t) :: :ok
+  def clear(ticket), do: :atomics.put(ticket, 1, 0)
+
+  @doc "Returns nil while the request waits."
+  @spec stamped_at(t) :: integer | nil
+  def stamped_at(ticket), do: with(0 <- :atomics.get(ticket, 1), do: nil)
+end
+
+defmodule Isthmus.Worker.Watch do
+  @moduledoc false
+  # Notices when the files of the option `:watch` change.
+  #
+  # The BEAM reports a file's times in whole seconds, so two edits can look like one. We therefore also compare the
+  # contents of a file for as long as it is that fresh.
+
+  @fresh_seconds 2
+
+  @type t :: %{paths: [Path.t()], stats: map, sums: map}
+
+  @spec new([Path.t()], Path.t()) :: t
+  def new(paths, folder), do: look(Enum.map(paths, &Path.absname(&1, Path.absname(folder))))
+
+  @spec check(t) :: {:same | :changed, t}
+  def check(old) do
+    new = look(old.paths)
+    same? = new.stats == old.stats and Enum.all?(old.sums, fn {path, sum} -> sum == (new.sums[path] || sum(path)) end)
+    {if(same?, do: :same, else: :changed), new}
+  end
+
+  defp look(paths) do
+    fresh = System.os_time(:second) - @fresh_seconds
+    stats = Map.new(Enum.flat_map(paths, &files(&1, [])))
+
+    %{
+      paths: paths,
+      stats: stats,
+      sums: for({path, stat} <- stats, stat.ctime >= fresh, into: %{}, do: {path, sum(path)})
+    }
+  end
+
+  # `parents` keeps a symbolic link from leading us in a circle.
+  defp files(path, parents) do
+    with {:ok, %{type: :directory} = stat} <- File.stat(path, time: :posix),
+         folder = {stat.major_device, stat.inode},
+         false <- folder in parents,
+         {:ok, names} <- File.ls(path) do
+      Enum.flat_map(names, &files(Path.join(path, &1), [folder | parents]))
+    else
+      {:ok, %{type: :regular} = stat} -> [{path, Map.take(stat, [:mtime, :ctime, :size, :inode])}]
+      _ -> []
+    end
+  end
+
+  defp sum(path), do: with({:ok, bytes} <- File.read(path), do: :erlang.crc32(bytes))
 end

@@ -12,13 +12,50 @@ defmodule Isthmus.Worker do
   Workers can also **join the cluster** as hidden nodes, from anywhere. Every node that calls them needs the child
   `Isthmus.Worker`, without options.
 
-  A request goes to the least busy replica. It moves on to another replica only if it certainly did not start, so it
+  With `:command` but no `:name`, the child runs one program that joins the cluster. The program gets this node's name,
+  cookie and port in `ISTHMUS_NODE`, `ISTHMUS_COOKIE` and `ISTHMUS_NODE_PORT`.
+
+  ## Options
+
+    * `:command` is the executable and its arguments.
+    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
+    * `:shutdown` is how many milliseconds the programs get to finish their calls and exit before they are killed, or
+      `:infinity`. The default is 10,000.
+    * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
+      killed and started again. That never happens while a caller waits for a request that the program has started.
+      In a pool it also limits a start, and that limit doubles with each try. The default is 15,000, and `:infinity`
+      turns it off.
+    * `:log_level` is the level at which a program's output is logged, or `false`. The default is `:info`. In five
+      seconds, each program may log 128 KB and 100 errors of its handlers. Entries have the metadata `:pool`.
+    * `:id` is needed to run the same command more than once without a pool.
+
+  These are only for pools:
+
+    * `:name` is an atom or `{:via, module, term}`. A pool takes calls only from its own node.
+    * `:pool_size` is the number of programs. The default is 1.
+    * `:await` is how many milliseconds the pool's start waits for the first program. If none comes up, the start fails
+      with the reason. By default the pool does not wait.
+    * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
+      gets the new code. They are checked before every call, so use it only in development.
+    * `:max_calls` replaces a program after that many calls.
+    * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
+      of `@isthmus/client`, and does not count the program's child processes.
+    * `:json_library` is the default of that option for calls.
+
+  A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
+  and then gets SIGTERM.
+
+  ## Failures
+
+  A pool keeps one queue, and a program takes the next call when its previous handler has returned or yielded. In the
+  cluster, a request goes to the least busy replica. Either way, it moves on only if it certainly did not start, so it
   never runs twice. A failed request exits like a `GenServer.call`, with `{reason, location}`. The reason is one of these:
 
     * `{:js_error, message}` if the handler threw an error
     * `{:unknown_request, name}` if the worker has no such handler
-    * `{:not_started, :overloaded}` if the queues of all replicas are full
-    * `{:not_started, :no_workers}` if no replica appeared within the timeout
+    * `{:not_started, :overloaded}` if there is no room in any queue
+    * `{:not_started, :no_workers}` if no replica appeared within the timeout. A pool says so at once if no program has
+      run for five seconds and three starts have failed. The message from `try_call/3` and `call!/3` has the cause.
     * `:timeout`, `:noconnection` or `:shutdown`, after which the request may have run
 
   ## Telemetry
@@ -28,50 +65,50 @@ defmodule Isthmus.Worker do
   | event | measurements | metadata |
   | --- | --- | --- |
   | `[:isthmus, :worker, :call, :start]` | `system_time` | `group`, `request` (its name) |
-  | `[:isthmus, :worker, :call, :stop]` | `duration` | also `error`, which is `nil` or an `Isthmus.Worker.Error` |
+  | `[:isthmus, :worker, :call, :stop]` | `duration`, `queue_time` | also `error`, which is `nil` or an `Isthmus.Worker.Error` |
   | `[:isthmus, :worker, :program, :exit]` | `pause_ms` | `name`, `command`, `reason` |
-  """
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Pool, Program}
+  A stream emits the events of a call, with `:stream` in place of `:call`. `queue_time` is the part of `duration` before
+  a replica got the request. The `reason` of a planned exit is `:drained`, `:changed`, `:max_calls` or `:max_memory`.
+  """
+  require Logger
+
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Ticket}
 
   @poll_ms 20
 
-  @typedoc "The name of a pool, or of a group that workers have joined."
-  @type group :: atom
+  @typedoc "A pool, or the name of a group that workers have joined."
+  @type group :: GenServer.name() | pid
   @typedoc "The name of a handler, or a tuple of that name and its arguments."
   @type request :: atom | tuple
   @type call_option :: {:timeout, timeout} | {:json, boolean} | {:json_library, module}
 
-  @doc """
-  With `:name` and `:command`, the child is a pool. With only `:command`, it is one program that joins the cluster, and
-  gets this node's name, cookie and port in `ISTHMUS_NODE`, `ISTHMUS_COOKIE` and `ISTHMUS_NODE_PORT`. Without options,
-  it tracks the workers that have joined the cluster.
-
-    * `:command` is the executable and its arguments. Its output goes to `Logger`.
-    * `:pool_size` is the number of programs in a pool. The default is 1.
-    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
-    * `:shutdown` is how many milliseconds a program gets between SIGTERM and SIGKILL. The default is 10,000.
-    * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
-      killed and started again. That never happens while a caller waits for a request that the program has started.
-      The default is 15,000, and `:infinity` turns it off.
-    * `:json_library` is the default of that option for calls to a pool.
-    * `:id` is needed to run the same command more than once without a pool.
-  """
+  @doc "Takes the options that the module's documentation lists."
   @spec child_spec(keyword) :: Supervisor.child_spec()
-  def child_spec([]), do: %{id: __MODULE__, start: {Cluster, :start_link, []}, type: :supervisor}
+  def child_spec([]), do: %{id: __MODULE__, start: {__MODULE__, :start_link, [[]]}, type: :supervisor}
 
-  def child_spec(options) do
-    own = if options[:name], do: [:name, :json_library, pool_size: 1], else: []
+  def child_spec(given) do
+    options = Options.validate!(given)
+    # The pool needs a moment to kill the programs that have used up their time.
+    shutdown = if options.shutdown == :infinity, do: :infinity, else: options.shutdown + 3000
+    id = options.id || {__MODULE__, options.name || options.command}
+    %{id: id, start: {__MODULE__, :start_link, [given]}, shutdown: shutdown}
+  end
 
-    options =
-      Keyword.validate!(options, [:command, :id, cd: ".", env: [], shutdown: 10_000, replace_after: 15_000] ++ own)
+  @doc "Starts the child, with the options that the module's documentation lists."
+  @spec start_link(keyword) :: GenServer.on_start()
+  def start_link([]), do: Cluster.start_link()
 
-    for name <- [:command | Keyword.keys(options)], do: check(name, options[name])
-    id = options[:id] || {__MODULE__, options[:name] || options[:command]}
+  def start_link(given) do
+    options = Options.validate!(given)
 
-    if options[:name],
-      do: %{id: id, start: {Pool, :start_link, [options]}, type: :supervisor},
-      else: Program.child_spec(id, options)
+    if options.name || Node.alive?() do
+      Pool.start_link(options)
+    else
+      advice = "Use a pool with name:, or start with --name."
+      Logger.warning("#{Options.label(options)} was not started, because this VM has no node name. #{advice}")
+      :ignore
+    end
   end
 
   @doc """
@@ -79,10 +116,7 @@ defmodule Isthmus.Worker do
   """
   @spec members(group) :: [pid]
   def members(group) do
-    case Pool.find(group) do
-      nil -> Cluster.members(group)
-      pool -> Pool.members(pool)
-    end
+    if Pool.pool?(group), do: Pool.ask(group, :members, :infinity) || [], else: Cluster.members(group)
   end
 
   @doc """
@@ -92,7 +126,8 @@ defmodule Isthmus.Worker do
 
     * `:timeout` is in milliseconds. The default is 5000.
     * `json: true` sends the arguments and the reply as JSON. Use it for rendering, because fields that a struct hides
-      from its JSON encoder then stay hidden. Replies have string keys.
+      from its JSON encoder then stay hidden. Replies have string keys. A reply that consists of bytes, such as a
+      `Buffer`, arrives as a binary. Bytes inside an object or array arrive as `JSON.stringify` writes them, as numbers.
     * `:json_library` is the module that encodes and decodes. The default is Phoenix's, else `JSON`, else `Jason`.
   """
   @spec call(group, request, timeout | [call_option]) :: term
@@ -100,6 +135,15 @@ defmodule Isthmus.Worker do
     case try_call(group, request, options) do
       {:ok, reply} -> reply
       {:error, error} -> exit({error.reason, {__MODULE__, :call, [group, request, options]}})
+    end
+  end
+
+  @doc "Like `call/3`, but raises an `Isthmus.Worker.Error` instead of exiting."
+  @spec call!(group, request, timeout | [call_option]) :: term
+  def call!(group, request, options \\ []) do
+    case try_call(group, request, options) do
+      {:ok, reply} -> reply
+      {:error, error} -> raise error
     end
   end
 
@@ -112,14 +156,13 @@ defmodule Isthmus.Worker do
     options = Keyword.validate!(options, [:json, :json_library, timeout: 5000])
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
-    message = Json.encode(request, library)
+    call = %{group: group, message: Json.encode(request, library), window: nil, ticket: Ticket.new()}
+    stop = Optional.span(:call, call)
 
-    Optional.span(group, request, fn ->
-      case start(group, message, nil, deadline) do
-        {:reply, reply} -> {:ok, Json.decode(reply, library)}
-        {:error, reason} -> {:error, Error.new(reason)}
-      end
-    end)
+    case start(call, deadline) do
+      {_, {:reply, reply}} -> tap({:ok, Json.decode(reply, library)}, fn _ -> stop.(nil) end)
+      {_, {:error, reason}} -> {:error, tap(Error.new(reason), stop)}
+    end
   end
 
   @doc """
@@ -133,80 +176,74 @@ defmodule Isthmus.Worker do
   def stream(group, request, given \\ []) do
     options = Keyword.validate!(given, [:json, :json_library, timeout: 5000, window: 16])
     {timeout, window} = {options[:timeout], options[:window]}
-    check(:window, window)
+    Options.check!(:window, window)
     # Allow more values in batches, well before the handler runs out.
     batch = div(window + 1, 2)
     library = json_library(group, options)
-    fail = &exit({Error.new(&1).reason, {__MODULE__, :stream, [group, request, given]}})
 
     open = fn ->
-      case start(group, Json.encode(request, library), window, deadline(timeout)) do
-        {:value, value, attempt} -> {attempt, 0, {:value, value}}
-        {:reply, _} -> {nil, 0, {:reply, :done}}
-        {:error, reason} -> fail.(reason)
-      end
+      call = %{group: group, message: Json.encode(request, library), window: window, ticket: Ticket.new()}
+      stop = Optional.span(:stream, call)
+      {attempt, first} = start(call, deadline(timeout))
+      %{attempt: attempt, first: first, read: 0, stop: stop, error: nil}
     end
 
-    next = fn {attempt, read, first} = state ->
-      if read > 0 and rem(read, batch) == 0, do: Attempt.more(attempt, batch)
+    next = fn
+      %{error: nil, attempt: attempt, read: read} = state ->
+        if read > 0 and rem(read, batch) == 0, do: Attempt.more(attempt, batch)
 
-      case first || Attempt.await(attempt, timeout) do
-        {:value, value} -> {[Json.decode(value, library)], {attempt, read + 1, nil}}
-        {:reply, _} -> {:halt, state}
-        {:error, reason} -> fail.(reason)
-      end
+        case state.first || Attempt.await(attempt, timeout) do
+          {:value, value} -> {[Json.decode(value, library)], %{state | read: read + 1, first: nil}}
+          {:reply, _} -> {:halt, state}
+          # The exit comes in the next step, so that the stop event gets the error.
+          {:error, reason} -> {[], %{state | error: Error.new(reason)}}
+        end
+
+      %{error: error} ->
+        exit({error.reason, {__MODULE__, :stream, [group, request, given]}})
     end
 
-    Stream.resource(open, next, fn {attempt, _, _} -> attempt && Attempt.cancel(attempt, :shutdown) end)
+    Stream.resource(open, next, fn state ->
+      if state.attempt, do: Attempt.cancel(state.attempt, :shutdown)
+      state.stop.(state.error)
+    end)
   end
 
-  # Tries the replicas until one accepts the request, and returns its first answer.
-  defp start(group, request, window, deadline, tried \\ [], overloaded? \\ false) do
-    case Attempt.open(group, tried, request, window) do
+  # Tries the replicas until one accepts the request, and returns that attempt with its first answer.
+  defp start(call, deadline, tried \\ [], overloaded? \\ false) do
+    case Attempt.open(call, tried, left(deadline)) do
       nil when overloaded? ->
-        {:error, {:not_started, :overloaded}}
+        {nil, {:error, {:not_started, :overloaded}}}
 
       nil ->
-        if left(deadline) <= @poll_ms do
-          {:error, {:not_started, :no_workers}}
+        # A pool that is called by its pid cannot come back.
+        if is_pid(call.group) or left(deadline) <= @poll_ms do
+          {nil, {:error, {:not_started, :no_workers}}}
         else
           Process.sleep(@poll_ms)
-          start(group, request, window, deadline)
+          start(call, deadline)
         end
 
-      attempt ->
-        retry = &start(group, request, window, deadline, [attempt.replica | tried], overloaded? or &1 == :overloaded)
+      {attempt, {:error, {:not_started, why}}} ->
+        start(call, deadline, [attempt.replica | tried], overloaded? or why == :overloaded)
 
-        case Attempt.await(attempt, left(deadline)) do
-          {:value, value} -> {:value, value, attempt}
-          {:error, {:not_started, why}} -> retry.(why)
-          {:error, :noproc} -> retry.(:noproc)
-          result -> result
-        end
+      {attempt, {:error, :noproc}} ->
+        start(call, deadline, [attempt.replica | tried], overloaded?)
+
+      answered ->
+        answered
     end
   end
 
   defp json_library(group, options) do
-    if options[:json], do: Json.library(options[:json_library] || Pool.find(group)[:json_library])
+    if options[:json],
+      do: Json.library(options[:json_library] || if(Pool.pool?(group), do: Pool.settings(group)[:json_library]))
   end
 
-  defp check(:command, [_ | _]), do: :ok
-  defp check(:command, other), do: invalid(:command, other, ~s(a list such as ["node", "ssr.mjs"]))
-  defp check(:name, name) when not is_atom(name), do: invalid(:name, name, "an atom")
-  defp check(:shutdown, ms) when not is_integer(ms), do: invalid(:shutdown, ms, "a number of milliseconds")
-  defp check(:replace_after, :infinity), do: :ok
-
-  defp check(name, count) when name in [:pool_size, :replace_after, :window] and not (is_integer(count) and count > 0),
-    do: invalid(name, count, "a positive integer")
-
-  defp check(_name, _value), do: :ok
-
-  @spec invalid(atom, term, String.t()) :: no_return
-  defp invalid(name, value, expected), do: raise(ArgumentError, "#{name} must be #{expected}, got: #{inspect(value)}")
-
-  defp deadline(:infinity), do: :infinity
-  defp deadline(timeout) when is_integer(timeout) and timeout >= 0, do: System.monotonic_time(:millisecond) + timeout
-  defp deadline(other), do: invalid(:timeout, other, "a number of milliseconds or :infinity")
+  defp deadline(timeout) do
+    Options.check!(:timeout, timeout)
+    if timeout == :infinity, do: :infinity, else: System.monotonic_time(:millisecond) + timeout
+  end
 
   defp left(:infinity), do: :infinity
   defp left(deadline), do: max(deadline - System.monotonic_time(:millisecond), 0)

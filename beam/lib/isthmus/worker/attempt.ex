@@ -1,48 +1,73 @@
 defmodule Isthmus.Worker.Attempt do
   @moduledoc false
-  # One request to one replica, as its caller sees it.
+  # One request to a pool or to one replica in the cluster, as its caller sees it.
   #
-  # The caller only ever talks to a local process, which is a pool's `Program` or a `Courier`. So nothing can suspend the
-  # caller beyond its timeout. That process answers with `{ref, {:value | :reply | :error, term}}`.
+  # The caller only ever talks to a local process, which is a `Pool` or a `Courier`. So a full connection cannot suspend
+  # the caller beyond its timeout. The answers are `{ref, {:value | :reply | :error, term}}`.
 
-  alias Isthmus.Worker.{Channel, Cluster, Courier, Pool}
+  alias Isthmus.Worker.{Channel, Cluster, Courier, Pool, Ticket}
 
+  # How long a caller that has timed out waits for the pool to say why.
+  @explain_ms 500
+
+  @typedoc "With a `window`, it asks for a stream."
+  @type request :: %{group: GenServer.server(), message: term, window: pos_integer | nil, ticket: Ticket.t()}
   @typedoc "Only a pool's requests have an `:id`."
-  @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil}
+  @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil, ticket: Ticket.t()}
   @type answer :: {:value | :reply | :error, term}
 
-  @doc "Sends a request to the least busy replica that has not been tried. With a `window`, it asks for a stream."
-  @spec open(atom, [pid], term, pos_integer | nil) :: t | nil
-  def open(group, tried, request, window) do
-    case Pool.find(group) do
-      nil -> open_remote(group, Cluster.members(group) -- tried, request, window)
-      pool -> open_local(Pool.checkout(pool, tried), request, window)
+  @doc "Sends a request to a replica that has not been tried, if there is one, and waits for the first answer."
+  @spec open(request, [pid], timeout) :: {t, answer} | nil
+  def open(%{group: group} = request, tried, timeout) do
+    Ticket.clear(request.ticket)
+
+    with {pid, replica, id} <- if(Pool.pool?(group), do: find_pool(group, tried), else: find_replica(group, tried)) do
+      # The BEAM skips the older messages in the mailbox only if the compiler can follow `ref` from here to `receive`.
+      ref = :erlang.monitor(:process, pid, alias: :demonitor)
+      attempt = %{replica: replica, pid: pid, ref: ref, id: id, ticket: request.ticket}
+      deliver(attempt, request)
+      {attempt, await(ref, attempt, timeout)}
     end
   end
 
-  defp open_local(nil, _request, _window), do: nil
+  defp find_pool(name, tried) do
+    case GenServer.whereis(name) do
+      nil ->
+        nil
 
-  defp open_local(program, request, window) do
-    ref = :erlang.monitor(:process, program, alias: :demonitor)
-    id = System.unique_integer([:positive])
-    request = if window, do: {:"$stream", ref, window, request}, else: request
-    send(program, {:request, id, self(), ref, Channel.frame(id, {:call, self(), request})})
-    %{replica: program, pid: program, ref: ref, id: id}
+      pid when node(pid) == node() ->
+        if pid not in tried, do: {pid, pid, System.unique_integer([:positive, :monotonic])}
+
+      _ ->
+        raise ArgumentError, "#{inspect(name)} is on another node. A pool takes calls only from its own node."
+    end
   end
 
-  defp open_remote(_group, [], _request, _window), do: nil
+  defp find_replica(group, tried) do
+    replicas = Cluster.members(group) -- tried
 
-  defp open_remote(group, replicas, request, window) do
-    courier = Courier.start()
-    replica = Cluster.assign(courier, replicas)
-    ref = :erlang.monitor(:process, courier, alias: :demonitor)
-    Courier.call(courier, ref, group, replica, request, window)
-    %{replica: replica, pid: courier, ref: ref, id: nil}
+    if replicas != [] do
+      courier = Courier.start()
+      {courier, Cluster.assign(courier, replicas), nil}
+    end
+  end
+
+  defp deliver(%{id: nil} = attempt, request) do
+    Ticket.stamp(request.ticket)
+    Courier.call(attempt.pid, attempt.ref, request.group, attempt.replica, request.message, request.window)
+  end
+
+  defp deliver(%{pid: pool, id: id, ref: ref}, %{message: message, window: window, ticket: ticket}) do
+    frame = Channel.frame(id, {:call, self(), if(window, do: {:"$stream", ref, window, message}, else: message)})
+    since = System.monotonic_time(:millisecond)
+    send(pool, {:request, %{id: id, caller: self(), ref: ref, frame: frame, since: since, ticket: ticket}})
   end
 
   @doc "Waits for the next answer. Any answer but a stream's value ends the attempt."
   @spec await(t, timeout) :: answer
-  def await(%{ref: ref} = attempt, timeout) do
+  def await(attempt, timeout), do: await(attempt.ref, attempt, timeout)
+
+  defp await(ref, attempt, timeout) do
     receive do
       {^ref, {:value, _} = value} ->
         value
@@ -52,20 +77,31 @@ defmodule Isthmus.Worker.Attempt do
         last
 
       {:DOWN, ^ref, _, _, reason} ->
-        {:error, if(reason == :noproc, do: :noproc, else: :noconnection)}
+        {:error, if(reason == :noproc or waiting?(attempt), do: :noproc, else: :noconnection)}
     after
       timeout ->
         cancel(attempt, :timeout)
-        {:error, :timeout}
+        {:error, explain_timeout(attempt)}
     end
   end
+
+  # The pool may hand the request over until it has read the cancellation, so we look again after its answer.
+  defp explain_timeout(attempt) do
+    with true <- waiting?(attempt),
+         {_down, failure} <- Pool.ask(attempt.pid, :health, @explain_ms),
+         true <- waiting?(attempt),
+         do: {:"$no_workers", failure},
+         else: (_ -> :timeout)
+  end
+
+  defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil
 
   @doc "Lets a stream's handler send `count` more values."
   @spec more(t, pos_integer) :: term
   def more(%{id: nil, pid: courier}, count), do: send(courier, {Courier, :more, count})
 
-  def more(%{id: id, pid: program, ref: ref}, count),
-    do: send(program, {:tell, Channel.frame(id, {:info, {:"$more", ref, count}})})
+  def more(%{id: id, pid: pool, ref: ref}, count),
+    do: send(pool, {:tell, id, Channel.frame(id, {:info, {:"$more", ref, count}})})
 
   @doc "Aborts the handler's signal, unless the attempt has ended, and removes its answers from the mailbox."
   @spec cancel(t, :timeout | :shutdown) :: :ok

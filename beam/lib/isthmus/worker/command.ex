@@ -1,6 +1,6 @@
 defmodule Isthmus.Worker.Command do
   @moduledoc false
-  # Runs a command so that none of its processes outlives it, or this VM.
+  # Runs a command so that its processes end with it, or with this VM.
 
   alias Isthmus.Worker.Channel
 
@@ -10,7 +10,11 @@ defmodule Isthmus.Worker.Command do
   #
   # Its watcher stops the command when it reads "stop" or the end of its input, which also comes when this VM is killed.
   # Only the first process gets SIGTERM at first, because npm passes it on, and a second one could cut a drain short.
-  # The rest of the group gets SIGTERM when the first process has ended, and SIGKILL after "kill" or when the time is up.
+  # The rest of the group gets SIGTERM when the first process has ended. SIGKILL follows after "kill", or some seconds
+  # after the end of the input.
+  #
+  # A descendant such as a browser may have a process group of its own. `collect` finds these groups before any signal,
+  # because a process that has lost its parent cannot be traced to us. It prefers /proc, since slim images have no `ps`.
   #
   # The shell prints the status, because the port would not report it while any process still holds the output.
   @script """
@@ -18,13 +22,35 @@ defmodule Isthmus.Worker.Command do
   exec 3<&0
   "$@" 3<&- & program=$!
   trap '' TERM
-  finish() { rm -rf "$folder"; kill -KILL -$$; }
+  groups=
+  processes() {
+    if [ -r /proc/self/stat ]; then cat /proc/[0-9]*/stat | LC_ALL=C sed -n 's/ (.*) / /p'
+    else ps -A -o pid= -o state= -o ppid= -o pgid=; fi
+  }
+  collect() {
+    groups="$groups $(processes | awk -v known="$$ $groups" '
+      $4 > 1 { parent[$1] = $3; group[$1] = $4 }
+      END {
+        for (n = split(known, list); n > 0; n--) ours[list[n]] = 1
+        do {
+          found = 0
+          for (pid in parent) if (ours[group[parent[pid]]] && !ours[group[pid]]) {
+            found = ours[group[pid]] = 1
+            printf "%s ", group[pid]
+          }
+        } while (found)
+      }')"
+  }
+  signal() { for group in $groups; do kill -$1 -$group; done; }
+  finish() { collect; signal KILL; rm -rf "$folder"; kill -KILL -$$; }
   {
     read -r order
     [ "$order" = kill ] && finish
+    collect
     kill $program
-    { sleep "$seconds"; finish; } &
-    while read -r order; do [ "$order" = kill ] && finish; done
+    while read -r order; do [ "$order" = kill ] && finish; signal TERM; done
+    sleep "$seconds"
+    finish
   } <&3 >/dev/null 2>&1 &
   exec 3<&-
   wait $program; status=$?
@@ -33,44 +59,55 @@ defmodule Isthmus.Worker.Command do
   """
 
   @doc "The port sends its output in lines, and `:eof` when all processes have closed it."
-  @spec open(keyword, Channel.listener() | nil) :: port
+  @spec open(map, Channel.listener() | nil) :: {:ok, port} | {:error, term, String.t()}
   def open(options, listener) do
-    variables = environment(options, listener && listener.path) ++ Enum.to_list(options[:env])
+    variables = environment(options, listener && listener.path) ++ Enum.to_list(options.env)
     env = for {name, value} <- variables, do: {to_charlist(name), if(value, do: to_charlist(value), else: false)}
-    args = ["-c", @script, "sh", "#{div(options[:shutdown] + 999, 1000)}", listener[:folder] || "" | options[:command]]
-    settings = [:binary, :eof, :stderr_to_stdout, line: 4096, args: args, env: env, cd: options[:cd]]
-    Port.open({:spawn_executable, "/bin/sh"}, settings)
+    # Once this VM is gone, no caller is left for whom a program could wait without a limit.
+    seconds = if options.shutdown == :infinity, do: 60, else: div(options.shutdown + 999, 1000)
+    # Git may have checked this file out with CRLF.
+    args = ["-c", String.replace(@script, "\r", ""), "sh", "#{seconds}", listener[:folder] || "" | options.command]
+    settings = [:binary, :eof, :stderr_to_stdout, line: 4096, args: args, env: env, cd: options.cd]
+
+    if File.dir?(options.cd),
+      do: open_shell(settings),
+      else: {:error, {:cd, :enoent}, "its folder #{Path.expand(options.cd)} does not exist"}
   end
 
-  @doc "Splits a line into the command's own output and its exit status, if the line reports that."
-  @spec read(binary) :: {String.t(), String.t() | nil}
-  def read(line) do
-    case :binary.split(valid_utf8(line), @exited) do
-      [text, status] -> {text, status}
-      [text] -> {text, nil}
-    end
+  defp open_shell(settings) do
+    {:ok, Port.open({:spawn_executable, "/bin/sh"}, settings)}
+  catch
+    :error, reason -> {:error, {:shell, reason}, "/bin/sh cannot be run (#{inspect(reason)})"}
   end
 
-  # Logger drops a whole entry that is not UTF-8, and the port may cut a long line inside a character.
-  defp valid_utf8(line) do
-    if String.valid?(line),
-      do: line,
-      else: Enum.map_join(String.chunk(line, :valid), &if(String.valid?(&1), do: &1, else: "\uFFFD"))
+  @doc "Splits the port's data into the command's own output and its exit status, if the line reports that."
+  @spec read({:eol | :noeol, binary}) :: {binary, integer | nil}
+  def read({:noeol, part}), do: {part, nil}
+
+  def read({:eol, line}) do
+    with [text, digits] <- :binary.split(line, @exited),
+         {status, ""} <- Integer.parse(digits),
+         do: {text, status},
+         else: (_ -> {line <> "\n", nil})
   end
 
   @spec stop(port) :: term
-  def stop(port), do: send(port, {self(), {:command, "stop\n"}})
+  def stop(port), do: order(port, "stop")
+
+  @doc "After `stop/1`, sends SIGTERM to the descendants in other process groups."
+  @spec stop_helpers(port) :: term
+  def stop_helpers(port), do: order(port, "helpers")
 
   @spec kill(port) :: term
-  def kill(port) do
-    send(port, {self(), {:command, "kill\n"}})
-    send(port, {self(), :close})
-  end
+  def kill(port), do: order(port, "kill")
+
+  defp order(port, word), do: send(port, {self(), {:command, [word, ?\n]}})
 
   # A variable whose value is nil is removed.
   defp environment(options, path) do
     if options[:name] do
-      [ISTHMUS_POOL: path, ISTHMUS_SHUTDOWN_MS: options[:shutdown], ISTHMUS_COOKIE: nil, RELEASE_COOKIE: nil]
+      shutdown = with :infinity <- options.shutdown, do: "Infinity"
+      [ISTHMUS_POOL: path, ISTHMUS_SHUTDOWN_MS: shutdown, ISTHMUS_COOKIE: nil, RELEASE_COOKIE: nil]
     else
       [
         ISTHMUS_SUPERVISOR: path,

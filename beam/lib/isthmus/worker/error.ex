@@ -25,6 +25,11 @@ defmodule Isthmus.Worker.Error do
     %{new(reason) | name: name, code: code, stack: if(match?({:js_error, _}, reason), do: stack)}
   end
 
+  def new({:"$no_workers", nil}), do: new({:not_started, :no_workers})
+
+  def new({:"$no_workers", failure}) when is_binary(failure),
+    do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
+
   def new(reason), do: %__MODULE__{reason: reason, message: describe(reason)}
 
   defp describe({:js_error, message}) when is_binary(message), do: message

@@ -2,6 +2,8 @@ defmodule Isthmus.Worker.Optional do
   @moduledoc false
   # Uses libraries that the application may or may not have.
 
+  alias Isthmus.Worker.Ticket
+
   @compile {:no_warn_undefined, :telemetry}
 
   @doc "Whether `module` can be loaded. A missing module is looked for only once, because that searches the disk."
@@ -26,19 +28,25 @@ defmodule Isthmus.Worker.Optional do
     :ok
   end
 
-  @doc "Emits the events of a call. They leave out its arguments, which may be secret."
-  @spec span(atom, term, (() -> result)) :: result when result: {:ok, term} | {:error, term}
-  def span(group, request, call) do
+  @doc """
+  Emits the start of a call or a stream, and returns a function that takes its error or nil, and emits its stop. The
+  events leave out the arguments, which may be secret.
+  """
+  @spec span(:call | :stream, map) :: (Exception.t() | nil -> :ok)
+  def span(kind, %{group: group, message: message, ticket: ticket}) do
     if available?(:telemetry) do
-      metadata = %{group: group, request: if(is_tuple(request), do: elem(request, 0), else: request)}
+      metadata = %{group: group, request: if(is_tuple(message), do: elem(message, 0), else: message)}
       started = System.monotonic_time()
-      emit([:call, :start], %{system_time: System.system_time()}, metadata)
-      {outcome, value} = call.()
-      error = if outcome == :error, do: value
-      emit([:call, :stop], %{duration: System.monotonic_time() - started}, Map.put(metadata, :error, error))
-      {outcome, value}
+      emit([kind, :start], %{system_time: System.system_time()}, metadata)
+
+      fn error ->
+        stamped = Ticket.stamped_at(ticket)
+        now = System.monotonic_time()
+        times = %{duration: now - started, queue_time: (stamped || now) - started}
+        emit([kind, :stop], times, Map.put(metadata, :error, error))
+      end
     else
-      call.()
+      fn _error -> :ok end
     end
   end
 end

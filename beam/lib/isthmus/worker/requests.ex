@@ -1,48 +1,35 @@
 defmodule Isthmus.Worker.Requests do
   @moduledoc false
-  # The requests that a pool's program has not answered, by their IDs.
-  #
-  # A cancelled request stays here, without its caller, until the program has ended it. So a blocked program counts as
-  # busy. The program announces each request that it starts, except the oldest, so we assume that the oldest has started.
+  # The requests that a pool's program has not answered, by their IDs. A cancelled request stays here, without its
+  # caller's alias, until the program has ended it.
 
-  @type request :: %{order: integer, caller: pid | nil, ref: reference, started?: boolean}
-  @type t :: %{pos_integer => request}
+  @type t :: %{pos_integer => %{order: integer, ref: reference | nil, started?: boolean}}
 
-  @spec add(t, pos_integer, pid, reference) :: t
-  def add(requests, id, caller, ref) do
-    Map.put(requests, id, %{order: System.unique_integer([:monotonic]), caller: caller, ref: ref, started?: false})
+  @spec add(t, pos_integer, reference) :: t
+  def add(requests, id, ref) do
+    Map.put(requests, id, %{order: System.unique_integer([:monotonic]), ref: ref, started?: false})
   end
 
   @spec started(t, pos_integer) :: t
   def started(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | started?: true})
 
   @spec cancel(t, pos_integer) :: t
-  def cancel(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | caller: nil})
+  def cancel(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | ref: nil})
 
-  @doc "Passes an answer to the caller. Any answer but a stream's value ends the request."
-  @spec answer(t, pos_integer, :value | :reply | :error, term) :: t
+  @doc "Passes an answer to the caller, if it still waits."
+  @spec answer(t, pos_integer, :value | :reply | :error, term) :: term
   def answer(requests, id, kind, term) do
-    with %{^id => %{ref: ref}} <- requests, do: send(ref, {ref, {kind, term}})
-    if kind == :value, do: requests, else: Map.delete(requests, id)
+    with %{^id => %{ref: ref}} when ref != nil <- requests, do: send(ref, {ref, {kind, term}})
   end
 
-  @doc "Returns the requests whose callers have exited. Looking now and then is cheaper than a monitor for each call."
-  @spec orphans(t) :: [pos_integer]
-  def orphans(requests), do: for({id, %{caller: caller}} <- requests, caller && not Process.alive?(caller), do: id)
+  @doc "Whether a caller waits for one of these requests."
+  @spec awaited?(t, [pos_integer]) :: boolean
+  def awaited?(requests, ids), do: Enum.any?(ids, &requests[&1][:ref])
 
-  @doc "Whether a caller waits for a request that may have started."
-  @spec awaited?(t) :: boolean
-  def awaited?(requests), do: Enum.any?(with_oldest_started(requests), &(&1.started? and &1.caller != nil))
-
-  @doc "Ends all requests, because the program is gone. Callers try another program with those that did not start."
-  @spec fail(t) :: :ok
-  def fail(requests) do
-    Enum.each(with_oldest_started(requests), fn %{ref: ref, started?: started?} ->
-      send(ref, {ref, {:error, if(started?, do: :noconnection, else: {:not_started, :shutdown})}})
-    end)
-  end
-
-  defp with_oldest_started(requests) do
-    requests |> Map.values() |> Enum.sort_by(& &1.order) |> List.update_at(0, &%{&1 | started?: true})
+  @doc "The program announces each request that it starts, except the oldest, which saves a write for most calls."
+  @spec maybe_started(t) :: [pos_integer]
+  def maybe_started(requests) do
+    oldest = Enum.min_by(Map.keys(requests), &requests[&1].order, fn -> nil end)
+    for {id, request} <- requests, request.started? or id == oldest, do: id
   end
 end

@@ -8,6 +8,7 @@ const { GROUP, ISTHMUS_NODE, ISTHMUS_COOKIE, JOURNAL, OPTIONS = "{}" } = process
 const note = (line) => appendFileSync(JOURNAL, `${line}\n`);
 const block = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 const isReleased = () => existsSync(`${JOURNAL}.release`);
+const kept = [];
 
 const handlers = {
   pid: () => process.pid,
@@ -37,6 +38,10 @@ const handlers = {
   },
   hang: () => new Promise(() => note("hanging")),
   helper: () => spawn("sleep", ["600"], { stdio: "inherit" }).pid,
+  browser: () => spawn("sleep", ["600"], { stdio: "ignore", detached: true }).pid,
+  bytes: () => Uint8Array.of(0, 255),
+  grow: ({ args: [bytes] }) => kept.push(Buffer.alloc(bytes, 1)) && process.pid,
+  listen: () => void process.on("SIGTERM", () => process.exit(note("signalled"))),
   reject: () => void Promise.reject(new Error("left behind")),
   fail() {
     throw Object.assign(new TypeError("no such page", { cause: new Error("root") }), { code: "E_PAGE" });

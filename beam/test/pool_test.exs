@@ -1,0 +1,222 @@
+defmodule Isthmus.PoolTest do
+  # What only a pool does: its queue, its health, planned exits and its log. worker_test.exs has the calls themselves.
+  use ExUnit.Case
+  import ExUnit.CaptureLog
+  import Programs
+  alias Isthmus.Worker
+  alias Isthmus.Worker.{Queue, Watch}
+
+  @moduletag kind: :pool
+  @long 60_000
+  @exit [:isthmus, :worker, :program, :exit]
+
+  setup do
+    Process.register(self(), :telemetry_test)
+    prepare()
+  end
+
+  defp abandon(context, request, note) do
+    task = async(context.group, request)
+    noted(context, note)
+    Task.shutdown(task, :brutal_kill)
+  end
+
+  defp queued(group, count), do: until(fn -> Queue.size(:sys.get_state(group).queue) == count end)
+
+  describe "the queue" do
+    test "prefers the newest call only while callers give up" do
+      calls = for id <- 1..4, do: %{id: id, frame: "", since: id}
+      queue = Enum.reduce(calls, Queue.new(), &Queue.add(&2, &1))
+      assert {%{id: 1}, _} = Queue.take(queue, 100)
+      assert {%{id: 4}, _} = Queue.take(Queue.cancel(queue, 1, 100), 100)
+      assert {%{id: 2}, _} = Queue.take(Queue.cancel(queue, 1, 100), 300)
+      assert {%{id: 2}, _} = Queue.take(Queue.cancel(queue, 1, 5000), 6001)
+    end
+
+    test "lets `concurrency` calls run and `maxQueued` wait, and reports the wait", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 2, "maxQueued": 1}))
+      running = for _ <- 1..2, do: async(group, :wait)
+      until(fn -> journal(context) == ["waiting", "waiting"] end)
+      waiting = async(group, {:once, 1})
+      queued(group, 1)
+      since = System.monotonic_time()
+      assert {:error, %{reason: {:not_started, :overloaded}}} = Worker.try_call(group, :pid, @long)
+      held = System.monotonic_time() - since
+      release(context)
+      assert [ok: _, ok: _, ok: _] = Task.await_many([waiting | running], @long)
+      assert_receive {[_, _, :call, :stop], %{queue_time: waited, duration: duration}, %{request: :once}}
+      assert held < waited and waited < duration
+    end
+
+    test "uses a program again whose handler was abandoned", %{group: group} = context do
+      start(context, 2)
+      abandon(context, :hang, "hanging")
+      until(fn -> Worker.call(group, :pid, @long) != Worker.call(group, :pid, @long) end)
+    end
+
+    test "loses no waiting call when a program's process or the pool is killed", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}))
+
+      for victim <- [hd(Worker.members(group)), Process.whereis(group)] do
+        File.write!(context.journal, "")
+        running = async(group, :hang)
+        noted(context, "hanging")
+        waiting = async(group, :pid)
+        queued(group, 1)
+        Process.exit(victim, :kill)
+        assert [error: %{reason: :noconnection}, ok: _] = Task.await_many([running, waiting], @long)
+      end
+    end
+  end
+
+  describe "health:" do
+    @describetag :tmp_dir
+
+    test "a broken pool refuses new calls, and keeps those that wait", %{group: group, tmp_dir: folder} do
+      start_supervised!({Worker, name: group, command: ["node", "late.mjs"], cd: folder, watch: ["late.mjs"]})
+      waiting = async(group, :pid, :infinity)
+      assert_receive {@exit, _, _}
+      until(fn -> elem(Worker.try_call(group, :pid, 10), 1).message =~ "Cannot find module" end)
+      until(fn -> match?({:broken, _}, Worker.Pool.ask(group, :health, @long)) end)
+      assert {:error, %{reason: {:not_started, :no_workers}} = error} = Worker.try_call(group, :pid, :infinity)
+      assert error.message =~ ~r/Cannot find module .*late.mjs/
+      File.ln_s!(path(), Path.join(folder, "late.mjs"))
+      assert Worker.try_call(group, :pid, @long) == Task.await(waiting, @long)
+    end
+
+    test "await: fails the start with the cause", %{group: group, tmp_dir: folder} do
+      causes = [
+        {[command: ["no-such-program"]], ~r/no-such-program: .*not found/},
+        {[command: ["true"]], "without calling serve()"},
+        {[command: ["node"], cd: Path.join(folder, "absent")], "/absent does not exist"}
+      ]
+
+      for {options, cause} <- causes do
+        until(fn ->
+          assert {:error, %Worker.Error{message: message}} = Worker.start_link([name: group, await: 200] ++ options)
+          message =~ cause
+        end)
+      end
+    end
+
+    test "a start that hangs is tried again with twice the limit", %{group: group} do
+      log =
+        capture_log([level: :error], fn ->
+          start_supervised!({Worker, name: group, command: ["sleep", "600"], replace_after: 200})
+          for _ <- 1..2, do: assert_receive({@exit, _, %{reason: :start_timeout}})
+        end)
+
+      assert log =~ ~r/within 200 ms.*within 400 ms/s
+    end
+
+    test "a crash shows although a wrapper stays alive", %{group: group} = context do
+      start(context, 1, command: ["sh", "-c", "node '#{path()}'; sleep 600"], replace_after: :infinity)
+      Worker.try_call(group, :reject, @long)
+      assert_receive {@exit, _, %{reason: :disconnected}}
+      assert {:ok, _} = Worker.try_call(group, :pid, @long)
+    end
+  end
+
+  describe "planned exits:" do
+    @tag :tmp_dir
+    test "the first call after an edit gets the new code", %{group: group, tmp_dir: folder} = context do
+      edit = &File.write!(Path.join(folder, "a.mjs"), ~s(import "#{path()}"; process.env.EDIT = "#{&1}";))
+      edit.("0")
+      start(context, 1, command: ["node", "a.mjs"], cd: folder, watch: ["a.mjs"])
+      running = async(group, :block)
+      noted(context, "blocked")
+
+      for version <- ~w(1 2) do
+        edit.(version)
+        assert Worker.call(group, {:env, "EDIT"}, @long) == version
+      end
+
+      release(context)
+      assert {:ok, _} = Task.await(running, @long)
+    end
+
+    @tag :tmp_dir
+    test "edits of the same size are noticed within one second, also in a folder", %{tmp_dir: folder} do
+      File.ln_s!(folder, Path.join(folder, "circle"))
+
+      Enum.reduce(1..5, Watch.new(["."], folder), fn version, watch ->
+        assert {:same, watch} = Watch.check(watch)
+        File.write!(Path.join(folder, "a"), "#{version}")
+        assert {:changed, watch} = Watch.check(watch)
+        watch
+      end)
+    end
+
+    test "max_calls replaces a program, which gets SIGTERM only after its last call", %{group: group} = context do
+      start(context, 1, max_calls: 2)
+      Worker.call(group, :listen, @long)
+      last = async(group, :wait)
+      assert_receive {@exit, _, %{reason: :max_calls}}
+      successor = Worker.call(group, :pid, @long)
+      release(context)
+      assert {:ok, pid} = Task.await(last, @long)
+      assert pid != successor
+      noted(context, "signalled")
+    end
+
+    test "max_memory replaces a program", %{group: group} = context do
+      start(context, 1, max_memory: 200_000_000)
+      pid = Worker.call(group, :pid, @long)
+      assert Worker.call(group, {:grow, 200_000_000}, @long) == pid
+      assert Worker.call(group, :pid, @long) != pid
+      assert_receive {@exit, _, %{reason: :max_memory}}
+      until(fn -> not running?(pid) end)
+    end
+
+    test "stopping ends abandoned requests and detached helpers", %{group: group} = context do
+      start(context, 2, shutdown: :infinity, replace_after: :infinity)
+      browsers = for _ <- 1..2, do: Worker.call(group, :browser, @long)
+      abandon(context, :block, "blocked")
+      abandon(context, :hang, "hanging")
+      stop_supervised!(1)
+      until(fn -> not Enum.any?(browsers, &running?/1) end)
+    end
+
+    test "stopping finishes the queued calls", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}), shutdown: @long)
+      calls = for _ <- 1..3, do: async(group, :wait)
+      noted(context, "waiting")
+      queued(group, 2)
+      spawn_link(fn -> until(fn -> Worker.members(group) == [] end) && release(context) end)
+      stop_supervised!(1)
+      assert [ok: _, ok: _, ok: _] = Task.await_many(calls, @long)
+    end
+  end
+
+  test "a program that hangs is killed together with its detached helper", %{group: group} = context do
+    start(context, 1, replace_after: 1000)
+    browser = Worker.call(group, :browser, @long)
+    abandon(context, :block, "blocked")
+    until(fn -> not running?(browser) end)
+  end
+
+  test "output is joined and limited, and has the pool's name and level" do
+    output = Worker.Output.new(Worker.Options.validate!(name: Pages, command: ["node"], log_level: :debug))
+
+    log =
+      capture_log(fn ->
+        output = Enum.reduce(1..50_000, output, &Worker.Output.print(&2, "line #{&1}\n"))
+        Worker.Output.close(Enum.reduce(1..105, output, &Worker.Output.error(&2, "error #{&1}")))
+      end)
+
+    assert log =~ "[debug] Pages: line 1\nline 2\n"
+    assert length(String.split(log, "[debug]")) < 20
+    assert log =~ ~r/\d+ bytes were dropped/ and log =~ "so 5 errors were dropped"
+  end
+
+  test "a pool can have a via name, and can be called by its pid" do
+    start_supervised!({Registry, keys: :unique, name: Pools})
+    name = {:via, Registry, {Pools, :pages}}
+    {:ok, pool} = Worker.start_link(name: name, command: ["node", path()], await: @long)
+    assert [_] = Worker.members(name)
+    assert Worker.call!(name, :pid, @long) == Worker.call!(pool, :pid, @long)
+    assert_raise Worker.Error, "no such page", fn -> Worker.call!(name, :fail, @long) end
+    GenServer.stop(pool)
+    assert {:error, %{reason: {:not_started, :no_workers}}} = Worker.try_call(pool, :pid, :infinity)
+  end
+end
