@@ -1171,7 +1171,7 @@ defmodule Isthmus.Worker.Pool do
   defp handle({:EXIT, program, reason}, state) when is_map_key(state.roster, program) do
     {%{calls: calls}, state} = pop_in(state.roster[program])
 
-    if reason == :normal do
+    if reason == {:shutdown, :ended} do
       # It has accounted for every call that it read, so these were still in its mailbox.
       Enum.reduce(Map.values(calls), state, &requeue(&2, &1))
     else
@@ -1343,7 +1343,7 @@ defmodule Isthmus.Worker.Program do
         open(state)
 
       {{:error, reason}, _pool} ->
-        {:stop, :normal, fail(state, {:socket, reason}, no_socket(reason))}
+        {:stop, {:shutdown, :ended}, fail(state, {:socket, reason}, no_socket(reason))}
     end
   end
 
@@ -1352,14 +1352,14 @@ defmodule Isthmus.Worker.Program do
   defp open(state) do
     case Command.open(state.options, state.listener) do
       {:ok, port} -> {:noreply, %{state | port: port}}
-      {:error, reason, text} -> {:stop, :normal, fail(state, reason, "cannot start, because #{text}")}
+      {:error, reason, text} -> {:stop, {:shutdown, :ended}, fail(state, reason, "cannot start, because #{text}")}
     end
   end
 
   @impl true
   def handle_info(message, state) do
     state = advance(handle(message, state))
-    if state.eof? and state.session == nil, do: {:stop, :normal, state}, else: {:noreply, state}
+    if state.eof? and state.session == nil, do: {:stop, {:shutdown, :ended}, state}, else: {:noreply, state}
   end
 
   @impl true
