@@ -1498,7 +1498,7 @@ defmodule Isthmus.Worker.Program do
     Session.close(state.session, started)
 
     if state.options.name && state.was_ready? do
-      Process.send_after(self(), :disconnected, @grace_ms)
+      Process.send_after(self(), :disconnected, 2 * @grace_ms)
       Process.send_after(self(), :retire, @linger_ms)
     end
 
