@@ -47,6 +47,21 @@ the root context and the keys. The result is empty if the value is missing, or i
 {{- $given | default $port }}
 {{- end }}
 
+{{/* The sites whose address is the same in every pod, as a JSON list. */}}
+{{- define "isthmus.sharedTrunks" -}}
+{{- $trunk := (include "isthmus.config" . | fromYaml).trunk }}
+{{- $shared := list }}
+{{- if kindIs "map" $trunk }}
+{{- range $name, $_ := ternary $trunk.sites dict (kindIs "map" $trunk.sites) }}
+{{- $address := include "isthmus.setting" (list $ "trunk" "sites" $name "connect") }}
+{{- if regexMatch `(nats|tls)://` $address }}{{ $address = print $address (include "isthmus.setting" (list $ "trunk" "nats" "prefix")) }}{{ end }}
+{{- $isOurs := eq $name (include "isthmus.setting" (list $ "trunk" "site")) }}
+{{- if and $address (not $isOurs) (not (contains "${" $address)) }}{{ $shared = append $shared $name }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $shared }}
+{{- end }}
+
 {{/* Refuses values and configurations that cannot work together in a pod. */}}
 {{- define "isthmus.check" -}}
 {{- $values := include "isthmus.values" . | fromJson }}
@@ -57,6 +72,10 @@ the root context and the keys. The result is empty if the value is missing, or i
 {{- $text := include "isthmus.config" . }}
 {{- if ne $text (list $text | toJson | fromJsonArray | first) }}
 {{- fail "config is not UTF-8, so the bridge would get a different text. Save the file as UTF-8." }}
+{{- end }}
+
+{{- if regexMatch `^[^\s{]+$` $text }}
+{{- fail "config looks like the name of a file. Pass the file with --set-file instead of --set." }}
 {{- end }}
 
 {{- $lease := ternary $config.high_availability dict (kindIs "map" $config.high_availability) }}
