@@ -1,4 +1,5 @@
 import { get } from "node:http";
+import { nameCauses } from "@isthmus/wire/internal";
 import { EXIT } from "../exit-status.ts";
 
 /** The bridge must answer within this time. */
@@ -27,6 +28,6 @@ async function ask(url: string): Promise<void> {
     if (status !== 200) throw new Error(`it answered with status ${status}`);
   } catch (cause) {
     const { unreachable } = await import("./status.ts");
-    throw unreachable(url, (cause as Error).message, cause);
+    throw unreachable(url, nameCauses(cause as Error).message, cause);
   }
 }
