@@ -74,6 +74,8 @@ export interface DialingOptions extends Introduction {
   readonly link: string;
   readonly credentials: Credentials;
   readonly resume: Resumption | undefined;
+  /** Returns the peer's metadata while the session still has a connection. The handshake must then resume it, or fail. */
+  readonly connectedTo?: () => Buffer | undefined;
   readonly certificateNames: readonly string[] | undefined;
   /** The protocol versions to offer. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
@@ -120,6 +122,8 @@ export class DialingHandshake implements Handshake {
       );
     }
     checkCredentials(hello, credentials, certificateNames);
+    // Stop before our proof, which would make another bridge end the session that it has with someone else.
+    if (this.#options.connectedTo?.()?.equals(hello.metadata) === false) throw otherBridge();
     this.#answer = { hello, bytes };
     const { secret } = credentials;
     const transcript = { dialing: this.first, accepting: bytes };
@@ -145,6 +149,7 @@ export class DialingHandshake implements Handshake {
     if (state.resumed && !resume?.session.equals(state.session)) {
       throw malformed("it resumed a session that we did not ask to resume");
     }
+    if (!state.resumed && this.#options.connectedTo?.() !== undefined) throw otherBridge();
     this.established = { ...state, terms: terms(this.#hello, answer.hello, answer.hello.versions[0]!) };
     this.#options.onPeer?.(answer.hello.site);
     return encodeMessage(KIND.READY);
@@ -259,6 +264,13 @@ interface HelloExchange {
   readonly ours: Hello;
   readonly version: TrunkVersion;
   readonly transcript: { readonly dialing: Buffer; readonly accepting: Buffer };
+}
+
+function otherBridge(): Error {
+  return trunkError(
+    "TRUNK_SESSION_UNKNOWN",
+    "A second connection reached a bridge that does not have the session, so the first one is kept.",
+  );
 }
 
 function decode(bytes: Buffer): Message {

@@ -119,6 +119,8 @@ export class TrunkLink {
   readonly name: string;
   /** Called when the link needs a new connection. The dialing side sets this. */
   onWireLost: ((reason: IsthmusError) => void) | undefined;
+  /** Called while the connection is open, but may be dead. The dialing side sets this. */
+  onQuiet: (() => void) | undefined;
   /** Called once, when the link is closed. */
   onClosed: (() => void) | undefined;
   readonly #options: CheckedLink;
@@ -265,6 +267,9 @@ export class TrunkLink {
       this.#session = this.#newSession(id, terms);
       this.#attach(this.#session, 0, wire);
     } else if (this.#session?.id.equals(id)) {
+      this.#suspend(
+        trunkError("TRUNK_SILENT", "The connection has stopped answering, so a new one replaces it."),
+      );
       this.#attach(this.#session, acknowledged, wire);
     } else {
       wire.close();
@@ -288,6 +293,7 @@ export class TrunkLink {
             this.#fail(trunkError("TRUNK_CLOSED", `The session with site ${this.peer} was closed.`));
         },
         idle: () => this.#wakeIdle(),
+        quiet: this.onQuiet,
       },
     });
     return session;
@@ -321,6 +327,12 @@ export class TrunkLink {
 
   /** Suspends the session because its connection has ended or can no longer be used. */
   #broken(reason: IsthmusError): void {
+    if (this.#wire === undefined) return;
+    this.#suspend(reason);
+    this.onWireLost?.(reason);
+  }
+
+  #suspend(reason: IsthmusError): void {
     const wire = this.#wire;
     const session = this.#session;
     if (wire === undefined || session === undefined) return;
@@ -331,7 +343,6 @@ export class TrunkLink {
     this.#lastReason = reason;
     this.#startGrace(session.terms.graceMs);
     this.#logger.warn(this.#fields(reason), "trunk suspended");
-    this.onWireLost?.(reason);
   }
 
   #startGrace(ms: number): void {

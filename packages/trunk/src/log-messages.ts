@@ -19,6 +19,11 @@ export const TRUNK_LOG = {
     meaning: "A connection from `address` was refused.",
     advice: "Check that both sites agree on the site names and on the secret or certificates.",
   },
+  "trunk is quiet": {
+    meaning:
+      "Nothing has arrived from the other site for five seconds, and a second connection could not resume the session. The trunk keeps the first connection until `silence_ms` has passed, and keeps trying.",
+    advice: "Check the network between the sites, and the other bridge.",
+  },
   "trunk listens over NATS": {
     meaning: "The trunk is connected to the NATS server.",
   },

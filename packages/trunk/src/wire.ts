@@ -17,6 +17,8 @@ export interface Wire {
    * @default false
    */
   readonly copies?: boolean;
+  /** How many bytes have arrived, including those of an incomplete message, if the transport knows. */
+  readonly bytesRead?: number | undefined;
   /** The callbacks for this connection. Set them in the same turn of the event loop in which the connection is created. */
   events: WireEvents | undefined;
   /** Sends a message. Do not change the buffer afterwards. Does nothing once the connection is closed. */

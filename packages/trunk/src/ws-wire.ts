@@ -44,6 +44,10 @@ export class WebSocketWire implements Wire {
     });
   }
 
+  get bytesRead(): number | undefined {
+    return this.#socket?.bytesRead;
+  }
+
   send(message: Buffer): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
     const socket = this.#socket;
