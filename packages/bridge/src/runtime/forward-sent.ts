@@ -2,6 +2,7 @@ import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 import type { BridgedCluster } from "../router/cluster.ts";
 import { atMost } from "../router/flow/at-most.ts";
+import { stateOf } from "../router/state-of.ts";
 
 /** The wait ends when nothing has been forwarded for this long, so that a frozen node does not use up the whole drain. */
 const IDLE_MS = 1000;
@@ -24,7 +25,10 @@ export async function forwardSent(
   };
   const done = Promise.all(clusters.flatMap((from) => from.connections().map((one) => forward(from, one))));
   const forwarded = (): number => clusters.reduce((sum, { counters }) => sum + counters.forwarded, 0);
-  for (let before = -1; left() > 0 && forwarded() > before; ) {
+  // On a slow line, one large message can take longer than `IDLE_MS`.
+  const isDraining = (to: BridgedCluster): boolean =>
+    to.connections().some((one) => stateOf(one).lanes.bytes > 0 && !to.health.silent.has(one.peer));
+  for (let before = -1; left() > 0 && (forwarded() > before || clusters.some(isDraining)); ) {
     before = forwarded();
     if (await atMost(clock, Math.min(IDLE_MS, left()), done)) return;
   }

@@ -103,6 +103,23 @@ const FAULTS: Record<string, Fault> = {
     end.stalledUntil = Math.max(end.stalledUntil, now + 250 * random.next());
   },
 
+  /** A node reads slowly for a while, and a process of the other cluster sends a lot. */
+  slow(world) {
+    const node = anyNode(world);
+    if (node === undefined) return;
+    world.history.fault("stall", `${node.name} reads slowly`);
+    const ends = [...node.connections.values()].flatMap(({ socket }) => socket?.other ?? []);
+    for (const end of ends) end.bytesPerMs = random.pick([8, 40]);
+    after(300 * random.next(), () => {
+      for (const end of ends) end.bytesPerMs = Infinity;
+    });
+    const heavy = random.pick(
+      world.workers.filter(({ process }) => clusterOf(process.node.name) !== clusterOf(node.name)),
+    );
+    for (let i = 0; i < 8; i++)
+      after(200 * random.next(), () => heavy.process.isAlive && heavy.act(["flood", "flood", "flush"]));
+  },
+
   /** The trunk's session survives this. */
   trunk({ history }) {
     if (network.wires.size === 0) return;
