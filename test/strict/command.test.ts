@@ -14,6 +14,7 @@ const struct = (name: string) => `#{'__struct__' => 'Elixir.${name}'}`;
 const ENTRIES = `routes:
   - { from: shop, to: billing, name: orders, nodes: "billing*", structs: [Billing.Order] }
   - { from: shop, to: billing, function: "isthmus_exported:echo/1", nodes: "billing*" }
+  - { from: shop, to: billing, function: "erlang:raise/3", nodes: "billing*", structs: [Billing.Error] }
 groups:
   - { from: shop, to: billing, phoenix_pubsub: App.PubSub, topics: ["orders:*"] }
   - { from: shop, to: billing, groups: team }
@@ -100,7 +101,25 @@ describe.each([
       "{[cast],[]}",
     );
     expect(bridges[0]!.output).toContain("add to routes[0]: structs: [File.Stream]");
-    expect((await bridges[0]!.get("/status")).text).toContain("operations: info");
+    expect((await bridges[0]!.get("/status")).text).toContain("operations: [call, cast, info]");
+
+    await shop.eval(`Stack = [{m, f, [secret], [{line, 7}]}],
+      Error = fun(Name, Text) -> #{'__struct__' => Name, '__exception__' => true, message => Text} end,
+      [{badrpc, {'EXIT', Built}} = rpc:Way(${BRIDGE}, erlang, raise, [Class, Reason, Stack]) || Way <- [call, block_call],
+        {Class, Reason, Built} <- [
+          {throw, secret, {nocatch, []}},
+          {error, {badmatch, secret}, {badmatch, []}},
+          {exit, {{function_clause, Stack}, {gen_server, call, []}}, {function_clause, []}},
+          {exit, {shutdown, closed}, {shutdown, closed}},
+          {error, Error('Elixir.Decimal', <<"secret">>), {Error('Elixir.RuntimeError', <<"Decimal">>), []}},
+          {error, Error('Elixir.Billing.Error', <<"why">>), {Error('Elixir.Billing.Error', <<"why">>), []}}]]`);
+    await expect.poll(() => bridges[0]!.output).toContain("error badmatch at m:f/1, line 7");
+    expect(bridges[1]?.output ?? "").not.toContain("function failed");
+    // A cast must not return its failure to a caller that asks for a monitor.
+    const watched =
+      await shop.eval(`Cast = spawn_request(${BRIDGE}, erpc, execute_cast, [erlang, raise, [exit, secret, []]], [monitor]),
+      receive {spawn_reply, Cast, _, _} -> receive {'DOWN', Cast, _, _, Seen} -> Seen after 300 -> nothing end end`);
+    expect(watched).not.toContain("secret");
   });
 });
 
@@ -126,9 +145,11 @@ describe("isthmus check", () => {
   it("accepts the README's file, and explains which line would allow a plain message", async () => {
     expect(await check(readme, "--strict")).toMatch(/^0 .*boundary: strict/);
     const question = ["--explain", "shop -> billing info MyApp.Orders"];
-    const line = /\{ action: allow.*?\}/.exec(await check(readme, ...question))![0];
+    const line = /add to routes\[0\]: (.*?\])/.exec(await check(readme, ...question))![1];
     expect(await check(readme, ...question)).toMatch(/^1 .*denied/);
-    expect(await check(`${readme}policy: [${line}]`, ...question)).toMatch(/^0 .*allowed/);
+    expect(await check(readme.replace("name: MyApp.Orders", `$&, ${line}`), ...question)).toMatch(
+      /^0 .*allowed/,
+    );
     expect(await check(readme.replace("boundary: strict", "boundary: log"), ...question)).toMatch(
       /^0 .*with boundary: strict/,
     );
@@ -141,6 +162,10 @@ describe("isthmus check", () => {
       "add structs: [Phoenix.Tracker.State]",
     ],
     ['  - { from: shop, to: billing, name: "MyApp.Api.*", nodes: "billing*" }', "(name_pattern)"],
+    [
+      '  - { from: shop, to: billing, name: other, nodes: "billing*", structs: ["A.*", "!A.B"] }',
+      "no negation",
+    ],
     ['  - { from: shop, to: billing, name: other, nodes: "billing*", structs: "*" }', "(all_structs)"],
   ])("objects to %s", async (line, advice) => {
     const output = await check(readme + line, "--strict");
