@@ -105,7 +105,7 @@ clusters:
   web: ${site === "b" ? "{ site: a }" : web}
   shop: ${site === "a" ? "{ site: b }" : shop}
 routes:
-  - { from: web, to: shop, function: Shop.run/1${site === "a" ? "" : `, nodes: "${nodes}"`} }
+  - { from: web, to: shop, function: Shop.run/1${site === "a" ? "" : `, nodes: "${nodes}", ready: Shop.PubSub`} }
 groups:
   - { from: shop, to: web, phoenix_pubsub: Shop.PubSub, topics: ["${topics}"], max_members: ${maxMembers} }
 `;

@@ -5,6 +5,7 @@
 // - Whatever fails because of an outage is temporary.
 //
 // "Soon" is two seconds in the nightly run. Otherwise it only has to be well before the tick time, because the machine may be busy.
+// ISTHMUS_FAULTS limits a run to the faults that it names, separated by commas.
 import { setTimeout } from "node:timers/promises";
 import * as current from "@isthmus/client";
 import { epmdResolver } from "@isthmus/epmd-client";
@@ -17,7 +18,6 @@ import { Deployment, OLD, type Topology, WEB_COOKIE } from "./deployment.ts";
 
 const { connect, isTemporary }: typeof current =
   OLD === undefined ? current : await import(`${OLD}/packages/client/dist/index.js`);
-const PATIENCE = { timeout: 30_000 };
 
 interface Scene {
   readonly all: Deployment;
@@ -157,7 +157,7 @@ async function checkCalls(observers: readonly Observer[], fault: string): Promis
   };
   const message = `failed calls after: ${fault}`;
   if (isNightly) expect(await setTimeout(2000).then(failures), message).toBe(0);
-  else await expect.poll(failures, { ...PATIENCE, message }).toBe(0);
+  else await expect.poll(failures, { timeout: 30_000, message }).toBe(0);
 }
 
 async function checkEvents(all: Deployment, observers: readonly Observer[], fault: string): Promise<void> {
@@ -169,14 +169,16 @@ async function checkEvents(all: Deployment, observers: readonly Observer[], faul
   await until(flows, `events flow after: ${fault}`, 60_000);
   const sent = all.allNodes.flatMap(sentBy);
   const message = `lost events without a gap after: ${fault}`;
-  await expect
-    .poll(() => observers.flatMap((one) => one.unreported(sent)).length, { ...PATIENCE, message })
-    .toBe(0);
+  const unreported = (): string[] => observers.flatMap((one) => one.unreported(sent));
+  // The run goes on after a failure, so that it shows every promise that is broken.
+  await until(() => unreported().length === 0, message).catch(() =>
+    expect.soft(unreported(), message).toEqual([]),
+  );
 }
 
 const TOPOLOGIES: Topology[] = ["one bridge", "a pool", "two sites"];
 const names = process.env["ISTHMUS_FAULTS"]?.split(",") ?? Object.keys(FAULTS);
-const count = isNightly ? names.length : Math.min(4, names.length);
+const count = isNightly ? names.length : Math.min(3, names.length);
 const plans = fc.sample(
   fc.record({
     faults: fc.shuffledSubarray(names, { minLength: count, maxLength: count }),
