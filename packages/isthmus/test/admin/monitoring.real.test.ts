@@ -25,11 +25,7 @@ function promtool(args: readonly string[], input = ""): string {
 
 async function metrics(): Promise<string> {
   const all = new Metrics();
-  const clusters = RUNNING.bridge!.clusters.map((one) => ({ ...one, clients: true as const }));
-  const text = await all.collect(
-    { ...RUNNING, bridge: { ...RUNNING.bridge!, clusters } },
-    { ready: true, state: "running", reasons: [] },
-  );
+  const text = await all.collect(RUNNING, { ready: true, state: "running", reasons: [] });
   all.close();
   return text;
 }
