@@ -16,9 +16,14 @@ export const CLIENT_LOG = {
       "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",
     advice: "Reload your state in the `onGap` callback.",
   },
+  "gap handler failed": {
+    meaning:
+      "A subscription's `onGap` has failed with a temporary error. It is called again until it succeeds, and the events wait.",
+    advice: "If this is no outage, fix the cause in `reason`.",
+  },
   "topics not forwarded": {
     meaning:
-      "A bridge's file does not list the topics of some running subscriptions. They get a gap when it lists them again.",
+      "A bridge's file does not list the topics of some running subscriptions, or the bridge has reached its limit on topics. They get a gap when it accepts them again.",
     advice: "Add the topics to the PubSub's entry in the file of every bridge.",
   },
 } satisfies LogFacts;

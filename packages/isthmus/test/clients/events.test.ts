@@ -94,6 +94,51 @@ it("an event counts once against its entry's rate, however many clients get it",
   await expect.poll(() => seen).toEqual(Array(2).fill([1, 2, "gap"]));
 });
 
+it("the gap for a dropped event comes after the older events", async () => {
+  const { client, pubSub } = await startScene({ limits: { maxMessageBytes: 2 ** 22 } });
+  const seen = await listen(client);
+  for (const event of [Array(400_000).fill(1000), 1, Buffer.alloc(2 ** 22)])
+    pubSub.broadcast("orders:1", event);
+  await expect.poll(() => seen.slice(1)).toEqual([1, "gap"]);
+});
+
+it("a client gets no events from a cluster whose group a rule denies it", async () => {
+  const scene = new Scene();
+  const [shop, other] = [await scene.shop(), await scene.shop("other1")];
+  const { clusters } = scene.options();
+  await scene.bridge({
+    clusters: { ...clusters, other: { ...clusters.shop, node: "side@127.0.0.1", hosts: [other.node.name] } },
+    groups: [toWeb(), toWeb({ from: "other" })],
+    policy: [{ action: "deny", from: ["other"], groups: ["*"], toNodes: ["denied@*"] }],
+  });
+  const [denied, allowed] = [
+    await listen(await scene.client({ name: "denied@127.0.0.1" })),
+    await listen(await scene.client()),
+  ];
+  const heard = ({ pubSub }, event: string, seen: unknown[]) =>
+    expect
+      .poll(() => {
+        pubSub.broadcast("orders:1", event);
+        return seen;
+      })
+      .toContain(event);
+  await heard(other, "other", allowed);
+  await heard(shop, "shop", denied);
+  expect(denied).not.toContain("other");
+});
+
+it("a running subscription waits for room at a full bridge", async () => {
+  const real = { ...MAX_TOPICS };
+  onTestFinished(() => void Object.assign(MAX_TOPICS, real));
+  const { bridge, client } = await startScene();
+  const seen = await listen(client);
+  Object.assign(MAX_TOPICS, { cluster: 0 });
+  bridge.node("web").disconnect(client.node.name);
+  await expect.poll(() => bridge.status().dropped).toBeGreaterThan(0);
+  Object.assign(MAX_TOPICS, real);
+  await expect.poll(() => seen).toEqual(["gap"]);
+});
+
 it("a subscription that the file does not list fails", async () => {
   const { client, bridge } = await startScene();
   await expect(client.subscribe(PUBSUB, "users:1").ready()).rejects.toMatchObject({
