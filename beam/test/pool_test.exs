@@ -159,6 +159,16 @@ defmodule Isthmus.PoolTest do
       noted(context, "signalled")
     end
 
+    test "stopping sends SIGTERM to a program whose call never ends", %{group: group} = context do
+      start(context, 1, shutdown: :infinity)
+      Worker.call(group, :listen, @long)
+      last = async(group, :wait)
+      noted(context, "waiting")
+      stop_supervised!(1)
+      noted(context, "signalled")
+      assert {:error, %{reason: :noconnection}} = Task.await(last, @long)
+    end
+
     test "max_memory replaces a program", %{group: group} = context do
       start(context, 1, max_memory: 200_000_000)
       pid = Worker.call(group, :pid, @long)

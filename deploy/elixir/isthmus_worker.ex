@@ -39,13 +39,15 @@ defmodule Isthmus.Worker do
       with the reason. By default the pool does not wait.
     * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
       gets the new code. They are checked before every call, so use it only in development.
-    * `:max_calls` replaces a program after that many calls.
+    * `:max_calls` replaces a program after that many calls. With several programs, each is replaced up to a tenth
+      earlier, so that they do not all start at once.
     * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
       of `@isthmus/client`, and does not count the program's child processes.
     * `:json_library` is the default of that option for calls.
 
   A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
-  and then gets SIGTERM.
+  and then gets SIGTERM. When the pool stops, a program that still has calls gets SIGTERM after half of `:shutdown`,
+  or after five seconds if that is `:infinity`.
 
   ## Failures
 
@@ -377,7 +379,7 @@ defmodule Isthmus.Worker.Channel do
   @moduledoc false
   # The private channel to a program: a Unix socket in a folder that only this user can enter. Unlike an inherited
   # descriptor, its path gets through `npm run`. The program connects twice, once for each direction.
-  # `worker-channel.ts` in `@isthmus/client` is the other end, and explains the format.
+  # `workers/channel.ts` in `@isthmus/client` is the other end, and explains the format.
 
   @type listener :: %{folder: Path.t(), path: Path.t(), socket: port}
   @type t :: %{output: port, input: port}
@@ -991,7 +993,8 @@ defmodule Isthmus.Worker.Output do
   def timeout(output, :period) do
     Process.send_after(self(), {__MODULE__, :period}, @period_ms)
     report_dropped(output)
-    %{output | left: @budget, dropped: %{}}
+    # Each error is an entry of its own, so the programs of a pool share that budget.
+    %{output | left: %{@budget | errors: ceil(@budget.errors / output.options.pool_size)}, dropped: %{}}
   end
 
   @spec close(t) :: term
@@ -1036,11 +1039,13 @@ defmodule Isthmus.Worker.Pool do
   # It restarts programs by itself (`Starts`), so that crashes do not count toward your supervisor's restart limit. A
   # program that joins the cluster is run by a pool without a name, which gets no calls.
   use GenServer
+  require Logger
 
-  alias Isthmus.Worker.{Error, Queue, Roster, Starts, Ticket, Watch}
+  alias Isthmus.Worker.{Error, Options, Queue, Roster, Starts, Ticket, Watch}
 
   @tick_ms 250
   @poll_ms 20
+  @signal_ms 5000
   @max_queued_bytes_per_program 64 * 1024 * 1024
 
   @spec start_link(map) :: GenServer.on_start()
@@ -1122,8 +1127,11 @@ defmodule Isthmus.Worker.Pool do
   @impl true
   def terminate(_reason, %{options: options} = state) do
     if options.shutdown != :infinity, do: Process.send_after(self(), :give_up, options.shutdown)
+    signal_at = now() + if(options.shutdown == :infinity, do: @signal_ms, else: div(options.shutdown, 2))
     state = %{put_in(state.starts.slots, %{}) | stopping?: true}
     state = run_until(state, &(Queue.size(&1.queue) == 0 or Roster.ready(&1.roster) == []))
+    # A program may need SIGTERM to end its streams, and must get a chance to clean up before it is killed.
+    for {program, _} <- state.roster, do: Process.send_after(program, :signal, signal_at, abs: true)
     run_until(retire_all(state, :shutdown), &(&1.roster == %{}))
   end
 
@@ -1214,6 +1222,10 @@ defmodule Isthmus.Worker.Pool do
   end
 
   defp reported({:ready, capacity}, program, state) when is_map_key(state.starts.slots, program) do
+    for path <- state.watch.paths, not File.exists?(path) do
+      Logger.warning("#{Options.label(state.options)} watches #{path}, which does not exist. Paths are relative to :cd")
+    end
+
     roster = Roster.join(state.roster, program, capacity != nil)
     %{state | roster: roster, capacity: capacity, starts: Starts.ready(state.starts, program)}
   end
@@ -1252,12 +1264,19 @@ defmodule Isthmus.Worker.Pool do
       Ticket.stamp(call.ticket)
       send(program, {:request, call.id, call.ref, call.frame})
       state = %{state | queue: queue, roster: Roster.assign(state.roster, program, call)}
-      spent? = state.roster[program].count == state.options.max_calls and not state.stopping?
-      dispatch(if spent?, do: retire(state, program, :max_calls), else: state)
+      dispatch(if spent?(state, program), do: retire(state, program, :max_calls), else: state)
     else
       state
     end
   end
+
+  # Calls are spread evenly, so with one limit for all, the programs would all be replaced at the same moment.
+  defp spent?(%{options: %{max_calls: max}, stopping?: false} = state, program) when is_integer(max) do
+    early = if state.options.pool_size > 1, do: :erlang.phash2(program, div(max, 10) + 1), else: 0
+    state.roster[program].count == max - early
+  end
+
+  defp spent?(_state, _program), do: false
 
   defp requeue(state, call) do
     Ticket.clear(call.ticket)
@@ -1371,7 +1390,7 @@ defmodule Isthmus.Worker.Program do
 
   # Messages from the pool
 
-  defp handle({:request, id, ref, frame}, %{session: %{} = session} = state) do
+  defp handle({:request, id, ref, frame}, %{phase: :running, session: %{} = session} = state) do
     %{state | session: Session.request(session, id, ref, frame)}
   end
 
@@ -1379,6 +1398,7 @@ defmodule Isthmus.Worker.Program do
   defp handle({:cancel, id}, %{session: %{} = session} = state), do: %{state | session: Session.cancel(session, id)}
   defp handle({:tell, frame}, %{session: %{} = session} = state), do: %{state | session: Session.tell(session, frame)}
   defp handle(:retire, %{phase: :running} = state), do: %{state | phase: :retiring}
+  defp handle(:signal, state), do: signal(state)
   defp handle(:kill, state), do: kill(state)
 
   # The channel
@@ -1421,7 +1441,11 @@ defmodule Isthmus.Worker.Program do
 
   defp handle({Output, timer}, state), do: %{state | output: Output.timeout(state.output, timer)}
   defp handle(:disconnected, state), do: fail(state, :disconnected, "has stopped serving, but did not exit")
-  defp handle(:skip_abandoned, %{session: %{requests: requests}} = state) when requests != %{}, do: kill(state)
+
+  defp handle(:skip_abandoned, %{phase: :signalled, session: %{requests: requests}} = state) when requests != %{} do
+    Process.send_after(self(), :skip_abandoned, @grace_ms)
+    if awaited?(state), do: state, else: kill(state)
+  end
 
   # Something that we could not kill holds the output or the channel, and may still start any request.
   defp handle(:let_go, %{session: nil} = state), do: %{state | eof?: true}
@@ -1430,8 +1454,12 @@ defmodule Isthmus.Worker.Program do
 
   defp received({:log, stack}, state), do: %{state | output: Output.error(state.output, stack)}
   defp received({:closing, started}, state), do: close_session(state, started)
-  defp received(:max_memory, state), do: handle(:retire, report(state, {:draining, :max_memory}))
   defp received(:draining, state), do: drained(state)
+
+  defp received(:max_memory, %{options: options} = state) do
+    Logger.info("#{Options.label(options)} is replaced, because it uses more than #{options.max_memory} bytes")
+    handle(:retire, report(state, {:draining, :max_memory}))
+  end
 
   defp received(message, state) do
     session = Session.received(state.session, message)
@@ -1452,11 +1480,11 @@ defmodule Isthmus.Worker.Program do
     %{state | status: :handled}
   end
 
-  defp advance(%{phase: :retiring, session: session} = state) do
-    if session && Requests.awaited?(session.requests, Map.keys(session.requests)), do: state, else: signal(state)
-  end
-
+  defp advance(%{phase: :retiring} = state), do: if(awaited?(state), do: state, else: signal(state))
   defp advance(state), do: state
+
+  defp awaited?(%{session: nil}), do: false
+  defp awaited?(%{session: %{requests: requests}}), do: Requests.awaited?(requests, Map.keys(requests))
 
   defp check(%{phase: phase} = state) when phase in [:signalled, :killed], do: state
 
@@ -1691,7 +1719,7 @@ defmodule Isthmus.Worker.Session do
   # What a `Program` knows about the program that is connected to its channel: its requests, and whether it hangs.
   #
   # A pool's requests pass through the session. A program that has joined the cluster gets its requests directly, and
-  # tells us who waits for them as `{caller, worker}`. `worker-supervisor.ts` in `@isthmus/client` is the other end.
+  # tells us who waits for them as `{caller, worker}`. `workers/supervisor.ts` in `@isthmus/client` is the other end.
 
   alias Isthmus.Worker.{Channel, Requests}
 

@@ -37,13 +37,15 @@ defmodule Isthmus.Worker do
       with the reason. By default the pool does not wait.
     * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
       gets the new code. They are checked before every call, so use it only in development.
-    * `:max_calls` replaces a program after that many calls.
+    * `:max_calls` replaces a program after that many calls. With several programs, each is replaced up to a tenth
+      earlier, so that they do not all start at once.
     * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
       of `@isthmus/client`, and does not count the program's child processes.
     * `:json_library` is the default of that option for calls.
 
   A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
-  and then gets SIGTERM.
+  and then gets SIGTERM. When the pool stops, a program that still has calls gets SIGTERM after half of `:shutdown`,
+  or after five seconds if that is `:infinity`.
 
   ## Failures
 
