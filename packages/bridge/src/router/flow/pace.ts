@@ -5,6 +5,8 @@ import { THRESHOLDS } from "./thresholds.ts";
 export const TICK_MS = 10;
 /** In how many ticks a node, or another site, must read its threshold. */
 const WINDOW_TICKS = { node: 10, site: 50 };
+/** How many slow windows in a row are excused after a fast one. A long line stutters when it loses a packet. */
+const SITE_EXCUSES = 3;
 /** With this decay in each tick, `#recent` holds the bytes of about ten ticks. */
 const DECAY = 0.9;
 
@@ -19,6 +21,7 @@ export class Pace {
   readonly #isSite: boolean;
   #recent: number;
   #sent: number;
+  #excuses = 0;
   #window = { bytes: 0, ticks: 0 };
 
   constructor(connection: Connection, isSite: boolean) {
@@ -44,7 +47,8 @@ export class Pace {
     if (unsent > 0) window.ticks++;
     const hasRead = window.bytes >= (this.#isSite ? THRESHOLDS.siteReadBytes : THRESHOLDS.nodeReadBytes);
     if (!hasRead && window.ticks < WINDOW_TICKS[this.#isSite ? "site" : "node"]) return;
-    this.isSlow = !hasRead;
+    if (hasRead && this.#isSite) this.#excuses = SITE_EXCUSES;
+    this.isSlow = !hasRead && this.#excuses-- <= 0;
     this.#window = { bytes: 0, ticks: 0 };
   }
 }
