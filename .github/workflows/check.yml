@@ -29,6 +29,4 @@ jobs:
         with:
           node-version: 24
       - run: brew install erlang elixir openssl
-      # Linux answers on every loopback address, and macOS only on those that it was given.
-      - run: for i in $(seq 2 30); do sudo ifconfig lo0 alias "127.0.0.$i" up; done
       - run: npm test -- --portable

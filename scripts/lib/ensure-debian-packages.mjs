@@ -20,6 +20,7 @@ const allPeers = {
     "libc6-dev",
     "patchelf",
     "acl",
+    "curl",
     "buildah",
     "qemu-user-static",
     "zsh",
@@ -43,6 +44,7 @@ const allPeers = {
     "rebar3",
     "openssl",
     "java",
+    "curl",
     "setfacl",
     "ip",
     "nft",
@@ -69,18 +71,24 @@ export function isDebian() {
   return existsSync("/etc/debian_version") && existsSync("/usr/bin/apt-get");
 }
 
+/** @returns {boolean} whether this user can install Debian's packages */
+export function canInstall() {
+  return isDebian() && process.getuid() === 0;
+}
+
 /**
  * Installs the missing packages without starting their services. If the user is not root, it fails and prints the command to run.
  * On systems other than Debian, it only checks that the programs are in PATH.
- * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed
+ * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed. Any Erlang in PATH will then do
  */
 export async function ensureDebianPackages({ all }) {
   const { packages, programs } = all ? allPeers : beam;
+  if (!all && (await missingPrograms(programs)).length === 0) return;
   if (!isDebian()) return requirePrograms(programs);
   const missing = await missingPackages(packages);
   if (missing.length === 0) return;
   const install = ["install", "-y", "--no-install-recommends", ...missing];
-  if (process.getuid?.() !== 0) {
+  if (!canInstall()) {
     throw new StepFailed(
       "Some Debian packages are missing, and only root can install them. Run this, then try again:\n" +
         `  sudo apt-get update && sudo apt-get ${install.join(" ")}`,
@@ -114,12 +122,17 @@ async function missingPackages(packages) {
   return packages.filter((name) => !installed.has(name));
 }
 
-async function requirePrograms(programs) {
+async function missingPrograms(programs) {
   const missing = [];
   for (const program of programs) {
     const { status } = await run("sh", ["-c", `command -v ${program}`], { quiet: true });
     if (status !== 0) missing.push(program);
   }
+  return missing;
+}
+
+async function requirePrograms(programs) {
+  const missing = await missingPrograms(programs);
   if (missing.length === 0) return;
   throw new StepFailed(
     `The tests with real peers need these programs in PATH: ${missing.join(", ")}.\n` +

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
@@ -16,12 +16,19 @@ function buildFolder() {
   return process.env.ISTHMUS_OTP_DIR || join(homedir(), ".cache", "isthmus", "otp");
 }
 
-/** Fails unless `erl` in PATH is new enough. */
-export async function requireOtpInPath() {
-  const inPath = await otpInPath();
-  if (inPath !== undefined && inPath >= 25) return;
-  const found = inPath === undefined ? "erl was not found" : `found OTP ${inPath}`;
-  throw new StepFailed(`The tests need Erlang/OTP 25 or newer in PATH; ${found}.`);
+/** @returns {Promise<string | undefined>} why the tests cannot use the `erl` in PATH, if they cannot */
+export async function otpProblem() {
+  const release = await otpInPath();
+  if (release === undefined) return "there is no working erl in PATH";
+  return release >= 25 ? undefined : `the erl in PATH is OTP ${release}`;
+}
+
+/**
+ * The shims of asdf and mise choose a version by the working folder and HOME, and tests change both.
+ * @returns {Promise<string>} a PATH that starts with the installation that `erl` runs here
+ */
+export async function pathWithoutShims() {
+  return [join(await askErl("erl", "code:root_dir()"), "bin"), process.env.PATH].join(delimiter);
 }
 
 /**
@@ -55,12 +62,19 @@ export function otpInPath() {
 }
 
 async function otpRelease(erl) {
-  const print = 'io:put_chars([erlang:system_info(otp_release),"\\n"]),halt().';
+  const release = await askErl(erl, "erlang:system_info(otp_release)");
+  return release === undefined ? undefined : Number(release);
+}
+
+/** @returns {Promise<string | undefined>} the string that the expression returns, or undefined if `erl` does not run */
+async function askErl(erl, expression) {
+  const print = `io:put_chars(["\\n",${expression}]),halt().`;
   const { status, stdout } = await run(erl, ["-noinput", "-boot", "start_clean", "-eval", print], {
     quiet: true,
     env: withoutErlangVariables(process.env),
   });
-  return status === 0 ? Number(stdout) : undefined;
+  // The user's ~/.erlang may have printed something first.
+  return status === 0 ? stdout.split("\n").at(-1) : undefined;
 }
 
 /** The environment without the variables that would change how an Erlang node starts. */

@@ -3,9 +3,12 @@ import { staticResolver } from "@isthmus/epmd-client";
 import type { Logger } from "@isthmus/wire";
 import { afterEach, expect, it } from "vitest";
 import { startTwoClusters, until } from "../e2e/two-clusters.ts";
+import { canListenOn } from "../support/addresses.ts";
 import { startBeam } from "../support/beam.ts";
 import { freePort, startEpmd } from "../support/epmd.ts";
 import { connectRaw } from "../support/raw-peer.ts";
+
+const hasMoreLoopback = await canListenOn("127.0.0.3");
 
 const stops: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -18,7 +21,7 @@ const mirrored = (bridge: Bridge, count: number) =>
     `there are ${count} mirrors`,
   );
 
-it("mirrors in a cluster without epmd connect by themselves", async () => {
+it.runIf(hasMoreLoopback)("mirrors in a cluster without epmd connect by themselves", async () => {
   const epmd = await startEpmd();
   stops.push(() => epmd.stop());
   // the one port of all nodes, each at its own address

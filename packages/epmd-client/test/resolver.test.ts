@@ -1,10 +1,13 @@
 import { parseNodeName } from "@isthmus/wire";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { canListenOn } from "../../../test/support/addresses.ts";
 import { type Registration, register } from "../src/registration.ts";
 import { epmdResolver, staticResolver } from "../src/resolver.ts";
 import { type EpmdServer, startEpmdServer } from "../src/server.ts";
 import { code } from "./support/code.ts";
 import { freePort } from "./support/tcp.ts";
+
+const hasIpv6 = await canListenOn("::1");
 
 let server: EpmdServer;
 let registration: Registration;
@@ -18,7 +21,7 @@ afterAll(async () => {
 });
 
 describe("epmdResolver", () => {
-  it("asks the epmd of the node's host", async () => {
+  it.runIf(hasIpv6)("asks the epmd of the node's host", async () => {
     const resolve = epmdResolver({ port: server.port });
     for (const host of ["127.0.0.1", "::1"]) {
       expect(await resolve(parseNodeName(`a@${host}`), {})).toEqual({

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
+import { canListenOn } from "../../../test/support/addresses.ts";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { listNames, lookupPort } from "../src/client.ts";
 import { register } from "../src/registration.ts";
@@ -9,6 +10,9 @@ import { type EpmdServer, type EpmdServerOptions, ensureEpmdServer, startEpmdSer
 import { framed } from "./support/chunks.ts";
 import { code } from "./support/code.ts";
 import { freePort, RawPeer, ScriptedServer } from "./support/tcp.ts";
+
+const hasMoreLoopback = await canListenOn("127.0.0.2", "127.0.0.3");
+const hasIpv6 = await canListenOn("::1");
 
 const open: { close(): Promise<void> }[] = [];
 afterEach(async () => {
@@ -28,7 +32,7 @@ async function peer(port: number, host?: string, localAddress?: string): Promise
 const names = (server: EpmdServer) => server.names().map(({ name }) => name);
 
 describe("startEpmdServer", () => {
-  it("serves register, lookup and names over IPv4 and IPv6", async () => {
+  it.runIf(hasIpv6)("serves register, lookup and names over IPv4 and IPv6", async () => {
     const { port, addresses } = await start({ seconds: () => 1000 });
     expect(addresses).toEqual(["127.0.0.1", "::1"]);
     const over4 = await register({ name: "a", port: 5000, epmd: { port } });
@@ -136,7 +140,7 @@ describe("startEpmdServer", () => {
     await (await register({ name: "b", port: 5000, epmd: { port } })).close();
   });
 
-  it("treats a peer on another loopback address as local", async () => {
+  it.runIf(hasMoreLoopback && hasIpv6)("treats a peer on another loopback address as local", async () => {
     // 127.0.0.2 stands for an address of the host that is not one of the two defaults.
     const { port, addresses } = await start({ addresses: ["127.0.0.2"] });
     expect(addresses).toEqual(["127.0.0.1", "::1", "127.0.0.2"]);
@@ -144,7 +148,7 @@ describe("startEpmdServer", () => {
     expect((await own.send(encodeAlive2Request({ name: "a", port: 1 })).receive(6))[1]).toBe(0);
   });
 
-  it("listens on all addresses when configured so, without using a port twice", async () => {
+  it.runIf(hasIpv6)("listens on all addresses when configured so, without using a port twice", async () => {
     const { addresses, port } = await start({ addresses: ["0.0.0.0", "::"] });
     expect(addresses).toEqual(["0.0.0.0", "::"]);
     expect(await listNames({ port })).toEqual(await listNames({ host: "::1", port }));

@@ -2,11 +2,14 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type GossipStrategyOptions, gossip } from "@isthmus/strategies/gossip";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { canBroadcastTo } from "../../../../test/support/addresses.ts";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { decodeGossipPacket, encodeHeartbeat, encryptHeartbeat, gossipKey } from "../../src/gossip/packet.ts";
 import { strategyCompliance } from "../compliance.ts";
 import { runStrategy } from "../support/run-strategy.ts";
 import { LoopbackPeer } from "./loopback-peer.ts";
+
+const hasBroadcast = await canBroadcastTo("127.255.255.255");
 
 const SELF = "me@127.0.0.1";
 
@@ -73,7 +76,7 @@ describe("the strategy gossip", () => {
     ]);
   });
 
-  it("uses broadcast", async () => {
+  it.runIf(hasBroadcast)("uses broadcast", async () => {
     const { run, peer, receive } = await group({}, { to: "127.255.255.255" });
     await receive("a@h");
     expect(run.nodes()).toEqual(["a@h"]);
