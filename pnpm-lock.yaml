@@ -11,24 +11,12 @@ importers:
       '@msgpack/msgpack':
         specifier: 3.1.3
         version: 3.1.3
-      commander:
-        specifier: 14.0.3
-        version: 14.0.3
       dns-packet:
         specifier: 5.6.1
         version: 5.6.1
       https-proxy-agent:
         specifier: 9.1.0
         version: 9.1.0
-      pino:
-        specifier: 10.4.0
-        version: 10.4.0
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
-      sonic-boom:
-        specifier: 5.0.2
-        version: 5.0.2
       valibot:
         specifier: 1.5.0
         version: 1.5.0(typescript@6.0.3)
@@ -66,6 +54,12 @@ importers:
       ajv:
         specifier: 8.17.1
         version: 8.17.1
+      bufferutil:
+        specifier: 4.1.0
+        version: 4.1.0
+      commander:
+        specifier: 14.0.3
+        version: 14.0.3
       erlang_js:
         specifier: 2.0.7
         version: 2.0.7
@@ -84,12 +78,21 @@ importers:
       pg:
         specifier: 8.23.1
         version: 8.23.1
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
       playwright-core:
         specifier: 1.66.1
         version: 1.66.1
       postject:
         specifier: 1.0.0-alpha.6
         version: 1.0.0-alpha.6
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      sonic-boom:
+        specifier: 5.0.2
+        version: 5.0.2
       typedoc:
         specifier: 0.28.20
         version: 0.28.20(typescript@6.0.3)
@@ -102,10 +105,6 @@ importers:
       vitest:
         specifier: 4.1.12
         version: 4.1.12(@opentelemetry/api@1.10.0)(@types/node@20.19.8)(vite@8.3.8(@types/node@20.19.8)(esbuild@0.28.2)(yaml@2.9.1))
-    optionalDependencies:
-      bufferutil:
-        specifier: 4.1.0
-        version: 4.1.0
 
   packages/bridge:
     dependencies:
@@ -231,6 +230,13 @@ importers:
       '@isthmus/wire':
         specifier: workspace:*
         version: link:../wire
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+    devDependencies:
       commander:
         specifier: 14.0.3
         version: 14.0.3
@@ -243,12 +249,6 @@ importers:
       sonic-boom:
         specifier: 5.0.2
         version: 5.0.2
-      valibot:
-        specifier: 1.5.0
-        version: 1.5.0(typescript@6.0.3)
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
 
   packages/strategies:
     dependencies:
@@ -282,7 +282,7 @@ importers:
       ws:
         specifier: 8.23.0
         version: 8.23.0(bufferutil@4.1.0)
-    optionalDependencies:
+    devDependencies:
       bufferutil:
         specifier: 4.1.0
         version: 4.1.0
@@ -2057,7 +2057,6 @@ snapshots:
   bufferutil@4.1.0:
     dependencies:
       node-gyp-build: 4.8.4
-    optional: true
 
   chai@6.3.0: {}
 
@@ -2232,8 +2231,7 @@ snapshots:
     dependencies:
       tweetnacl: 1.0.3
 
-  node-gyp-build@4.8.4:
-    optional: true
+  node-gyp-build@4.8.4: {}
 
   obug@2.2.1: {}
 

@@ -1,14 +1,14 @@
 defmodule Isthmus.MixProject do
   use Mix.Project
 
-  @version "0.5.0"
+  @version "0.6.0"
 
   def project do
     [
       app: :isthmus_beam,
       version: @version,
       elixir: "~> 1.14",
-      deps: [],
+      deps: deps(Mix.env()),
       name: "Isthmus",
       description: "Supervised Node.js workers for Elixir, and helpers for clusters that Isthmus bridges link",
       package: [
@@ -22,4 +22,8 @@ defmodule Isthmus.MixProject do
   end
 
   def application, do: [extra_applications: [:logger]]
+
+  # Mix asks for Hex as soon as a dependency is listed, even if it is for another environment.
+  defp deps(:docs), do: [{:ex_doc, "~> 0.34", only: :docs, runtime: false}]
+  defp deps(_env), do: []
 end

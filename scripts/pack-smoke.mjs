@@ -37,6 +37,7 @@ await main(async () => {
     const packages = await packAll(folder);
     await install(folder, packages);
     const problems = packages.flatMap((one) => missingFiles(folder, one));
+    for (const one of packages) problems.push(...(await irregularEntries(one)));
     problems.push(...(await loadAll(folder, packages)), ...(await runCommands(folder, packages)));
     for (const runtime of runtimes) problems.push(...(await runOn(runtime, folder, packages)));
     problems.push(...(await useTools(folder, packages)));
@@ -81,12 +82,22 @@ function missingFiles(folder, { name, source, manifest }) {
   const installed = join(folder, "app", "node_modules", name);
   const named = [
     ...targets(manifest.exports),
+    "LICENSE",
+    ...(manifest.bin === undefined ? [] : ["THIRD-PARTY-LICENSES"]),
     ...Object.values(manifest.bin ?? {}).filter(isWritten(source)),
   ];
   return named
     .filter((path) => !path.includes("*"))
     .filter((path) => !existsSync(join(installed, path)))
     .map((path) => `${name} names ${path}, which its tarball does not have`);
+}
+
+/** The public registry is reported to refuse a tarball that has entries for folders, although other registries accept it. */
+async function irregularEntries({ name, tarball }) {
+  const { output } = await run("tar", ["-tvzf", tarball], { quiet: true });
+  return (output.match(/^[^-\n].*/gm) ?? []).map(
+    (line) => `${name} has an entry that is not a file: ${line}`,
+  );
 }
 
 function targets(value) {
@@ -237,6 +248,7 @@ module.exports = async () => {
 };`;
   writeFileSync(join(app, "call.cjs"), call);
   const test = `const call = require("./call.cjs");
+require("isthmus/client");
 test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
   writeFileSync(join(app, "program.test.js"), test);
   await check("Jest", [tool("jest", "bin", "jest.js")]);

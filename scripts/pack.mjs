@@ -1,10 +1,12 @@
 // `npm run pack`: builds the packages and packs them into the folder `packed`. See docs/install.md.
+// It also writes the chart and the Mix package there, so that you can read them as they would be published.
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { build, ensureInstalled } from "./lib/ensure-workspace.mjs";
 import { packAll } from "./lib/pack.mjs";
 import { root } from "./lib/root.mjs";
 import { main, StepFailed } from "./lib/run.mjs";
+import { writeChart, writeMixPackage } from "./lib/write-sources.mjs";
 
 await main(async () => {
   await ensureInstalled();
@@ -13,6 +15,8 @@ await main(async () => {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder);
   const packed = await packAll(folder);
+  writeChart(join(folder, "chart"));
+  writeMixPackage(join(folder, "hex"));
   console.log(
     `Packed ${packed.length} packages. Each file in ${folder}/alone can be installed by itself, for example:\n  npm install ${folder}/alone/isthmus.tgz`,
   );

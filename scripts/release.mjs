@@ -15,15 +15,19 @@ import {
 import { basename, join } from "node:path";
 import { readManifest } from "./lib/manifest.mjs";
 import { packAll } from "./lib/pack.mjs";
+import { installNotes, publishedPage } from "./lib/published-pages.mjs";
+import { requireRepository } from "./lib/repository.mjs";
 import { packageFolders, root } from "./lib/root.mjs";
 import { main, quietStep, run, StepFailed } from "./lib/run.mjs";
+import { writeChart, writeMixPackage } from "./lib/write-sources.mjs";
 
 const folder = join(root, "dist", "release");
 const programs = ["isthmus-linux-amd64", "isthmus-linux-arm64", "isthmus-LICENSES", "isthmus.cdx.json"];
 
 await main(async () => {
+  const repository = requireRepository();
   const version = wantedVersion();
-  const notes = notesOf(version);
+  const notes = `${installNotes(repository)}\n${publishedPage(notesOf(version), "CHANGELOG.md", repository)}`;
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   await packChart(version);
@@ -33,7 +37,7 @@ await main(async () => {
   if (status !== 0) return status;
   const files = [...programs.map((name) => join(root, "dist", name)), ...process.argv.slice(2)];
   for (const file of files) copyFileSync(file, join(folder, basename(file)));
-  await makeImages(version);
+  await makeImages(repository);
 
   // The packages for npm depend on each other. The self-contained ones become release files.
   const npm = join(folder, "npm");
@@ -84,24 +88,27 @@ function notesOf(version) {
 async function packChart(version) {
   const { ISTHMUS_HELM: tools } = process.env;
   const helm = tools ? join(tools, "bin", "helm") : "helm";
-  const args = ["package", "deploy/helm", `--destination=${folder}`];
+  const chart = join(folder, "chart");
+  writeChart(chart);
+  const args = ["package", chart, `--destination=${folder}`];
   if (!(await quietStep("Packing the chart", helm, args, { cwd: root })))
     throw new StepFailed("The chart could not be packed. Check that helm is installed.");
+  rmSync(chart, { recursive: true });
   // Helm's own name for the file looks like that of an npm package.
   renameSync(join(folder, `isthmus-${version}.tgz`), join(folder, `isthmus-chart-${version}.tgz`));
 }
 
-/** Packs the committed files of beam/, without its tests, which need the rest of the repository. */
+/** Packs the folder in which a person runs `mix hex.publish`. */
 async function packMixSource(version) {
   const name = `isthmus_beam-${version}`;
-  const output = [`--prefix=${name}/`, `--output=${join(folder, `${name}.tar.gz`)}`];
-  const args = ["archive", ...output, "HEAD:beam", ":!test"];
-  if (!(await quietStep("Packing the Mix package", "git", args, { cwd: root })))
-    throw new StepFailed("The Mix package could not be packed. Make the release from a git checkout.");
+  writeMixPackage(join(folder, name));
+  if (!(await quietStep("Packing the Mix package", "tar", ["-czf", `${name}.tar.gz`, name], { cwd: folder })))
+    throw new StepFailed("The Mix package could not be packed.");
+  rmSync(join(folder, name), { recursive: true });
 }
 
 /** Writes an image archive for each architecture, for `docker load`. The images also stay in buildah's storage, so the workflow can push them. */
-async function makeImages(version) {
+async function makeImages({ version, url }) {
   const must = async (title, ...args) => {
     if (!(await quietStep(title, "buildah", args, { cwd: root })))
       throw new StepFailed("The image could not be built. Check that buildah is installed.");
@@ -111,6 +118,7 @@ async function makeImages(version) {
     // Use the Docker format, because the OCI format cannot store a health check.
     const options = [
       "--format=docker",
+      `--label=org.opencontainers.image.source=${url}`,
       `--platform=linux/${architecture}`,
       "--file=deploy/container/Containerfile",
     ];

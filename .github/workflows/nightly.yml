@@ -1,11 +1,10 @@
 # Runs every test on Debian 12, whose packages provide the real peers. The container is privileged because tests create network namespaces.
+# Each night tries new seeds, so a release does not wait for this workflow.
 name: nightly
 on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
-  # The publish workflow runs this one first.
-  workflow_call:
 permissions:
   contents: read
 jobs:
@@ -18,10 +17,11 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: debian:12
-      options: --privileged
+      # Without an init process, an orphan that has exited would still look alive.
+      options: --privileged --init
     timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git xz-utils
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils
       - uses: actions/checkout@v7
         with:
           # Some tests read earlier releases from the history.

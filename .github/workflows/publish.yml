@@ -1,16 +1,35 @@
-# Pushing a tag such as v0.5.0 builds, signs and publishes that version: the packages on npm, the image in GitHub's container registry,
-# and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of each package.
-# CONTRIBUTING.md explains how to set that up. After a failure, the job can be run again.
+# Pushing a tag such as v0.6.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, the
+# packages on npm, and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of
+# each package. CONTRIBUTING.md explains how to set that up. After a failure, the job can be run again.
+# A run that is started by hand is a trial. It checks and builds everything, and publishes nothing.
 name: publish
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
-  # Nothing is published unless the whole nightly run passes on the tagged commit.
-  nightly:
-    uses: ./.github/workflows/nightly.yml
+  # The full check, whose seeds are fixed. nightly.yml explains the container and its steps.
+  check:
+    runs-on: ubuntu-latest
+    container:
+      image: debian:12
+      options: --privileged --init
+    timeout-minutes: 120
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: .ci/run
   macos:
     runs-on: macos-latest
     timeout-minutes: 30
@@ -27,7 +46,7 @@ jobs:
           path: dist/isthmus-macos-arm64
           if-no-files-found: error
   publish:
-    needs: [nightly, macos]
+    needs: [check, macos]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
@@ -40,24 +59,34 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - run: npm test -- --unit
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - name: Install buildah and Helm
+        run: |
+          sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends buildah
+          micromamba create -y -p "$RUNNER_TEMP/helm" -c conda-forge kubernetes-helm=3
+          echo "$RUNNER_TEMP/helm/bin" >> "$GITHUB_PATH"
       - uses: actions/download-artifact@v8
         with:
           name: macos
           path: macos
       - run: npm run release -- macos/isthmus-macos-arm64
       - run: SHOP_EPMD_PORT=4369 BILLING_EPMD_PORT=4370 dist/release/isthmus-linux-amd64 check --without-secrets examples/two-clusters/isthmus.yaml
+      - run: node scripts/publish.mjs --dry-run
       - name: Attest the provenance of each file
+        if: github.event_name == 'push'
         uses: actions/attest@v4
         with:
           subject-checksums: dist/release/SHA256SUMS
       - name: Attest the bill of materials of the binaries
+        if: github.event_name == 'push'
         uses: actions/attest@v4
         with:
           subject-path: dist/release/isthmus-linux-*
           sbom-path: dist/release/isthmus.cdx.json
-      - run: node scripts/publish.mjs
       - name: Push the image
+        if: github.event_name == 'push'
         id: image
         env:
           TOKEN: ${{ github.token }}
@@ -69,11 +98,25 @@ jobs:
           buildah manifest push --all --format=v2s2 --digestfile=digest image "docker://$name:$version"
           echo "name=$name" >> "$GITHUB_OUTPUT"
           echo "digest=$(cat digest)" >> "$GITHUB_OUTPUT"
-      - uses: actions/attest@v4
+      - name: Attest the image
+        if: github.event_name == 'push'
+        uses: actions/attest@v4
         with:
           subject-name: ${{ steps.image.outputs.name }}
           subject-digest: ${{ steps.image.outputs.digest }}
+      - name: Push the chart
+        if: github.event_name == 'push'
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<< "$TOKEN"
+          helm push dist/release/isthmus-chart-*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+      # A version on npm cannot be replaced, so it comes after the uploads that can.
+      - name: Publish the npm packages
+        if: github.event_name == 'push'
+        run: node scripts/publish.mjs
       - name: Publish the release
+        if: github.event_name == 'push'
         env:
           GH_TOKEN: ${{ github.token }}
         run: |

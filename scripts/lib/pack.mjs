@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest } from "./manifest.mjs";
 import { packageFolders } from "./root.mjs";
@@ -10,24 +10,35 @@ import { writePackage } from "./write-package.mjs";
  * `folder/alone` with those packages inside, so that it can be installed by itself.
  */
 export async function packAll(folder) {
-  mkdirSync(join(folder, "alone"), { recursive: true });
-  const packed = [];
-  for (const source of packageFolders()) {
-    const { name } = readManifest(source);
-    packed.push({ source, name, ...(await pack(name, folder)) });
-    await pack(name, join(folder, "alone"), true);
-  }
-  return packed;
+  await pack(join(folder, "alone"), { alone: true });
+  return pack(folder, { alone: false });
 }
 
 export const tarballName = (name) => `${name.replace(/^@/, "").replace("/", "-")}.tgz`;
 
-async function pack(name, folder, alone = false) {
-  const tarball = join(folder, tarballName(name));
-  const unpacked = mkdtempSync(join(folder, "unpacked-"));
-  const manifest = await writePackage({ name, folder: join(unpacked, "package"), alone });
-  const { status, output } = await run("tar", ["-czf", tarball, "package"], { cwd: unpacked, quiet: true });
-  if (status !== 0) throw new StepFailed(`${name} cannot be packed:\n${output}`);
-  rmSync(unpacked, { recursive: true });
-  return { manifest, tarball };
+async function pack(folder, { alone }) {
+  mkdirSync(folder, { recursive: true });
+  const work = mkdtempSync(join(folder, "unpacked-"));
+  try {
+    const packed = [];
+    for (const source of packageFolders()) {
+      const { name } = readManifest(source);
+      const manifest = await writePackage({ name, folder: join(work, name), alone });
+      packed.push({ source, name, manifest, tarball: join(folder, tarballName(name)) });
+    }
+    const args = [
+      "pack",
+      "--loglevel=error",
+      `--pack-destination=${work}`,
+      ...packed.map(({ name }) => join(work, name)),
+    ];
+    const { status, output } = await run("npm", args, { cwd: work, quiet: true });
+    if (status !== 0) throw new StepFailed(`npm pack failed:\n${output}`);
+    // The manual's commands name the files without a version.
+    for (const { name, manifest, tarball } of packed)
+      renameSync(join(work, tarballName(`${name}-${manifest.version}`)), tarball);
+    return packed;
+  } finally {
+    rmSync(work, { recursive: true });
+  }
 }

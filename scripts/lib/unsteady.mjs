@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /**
  * Decides what the tests that passed only on a later attempt mean for a run. A race that shows in half of the runs passes most
- * retries, so the nightly run, which a release needs, allows none. The full check allows one for each file, and records it.
+ * retries, so the nightly run allows none. The full check allows one for each file, and records it.
  * @param {{ file: string, reason: string }[]} retried
  * @param {{ isNightly: boolean, list: string }} options `list` is the path of the JSON file with the earlier retries
  * @returns {{ lines: string[], problems: string[] }} what to print at the end, and why the run fails

@@ -37,6 +37,8 @@ beforeAll(() => {
   buildah("manifest", "create", "localhost/base", ...architectures.map((one) => `localhost/base-${one}`));
   run("npm", ["run", "release", "--", join(root, "SECURITY.md")], root, {
     ...env,
+    ISTHMUS_REPOSITORY: "Example/isthmus",
+    GITHUB_REPOSITORY: "Example/isthmus",
     ISTHMUS_HELM: helm === "none" ? "" : helm,
   });
 }, 900_000);
@@ -49,8 +51,12 @@ it("has all files, with their checksums", () => {
   );
   run("sha256sum", ["--check", "--strict", "SHA256SUMS"], release);
   expect(readdirSync(join(release, "npm"))).toHaveLength(readdirSync(join(root, "packages")).length);
-  expect(readFileSync(join(root, "CHANGELOG.md"), "utf8")).toContain(
-    readFileSync(join(release, "NOTES.md"), "utf8"),
+  const notes = readFileSync(join(release, "NOTES.md"), "utf8");
+  expect(notes).toContain(`docker pull ghcr.io/example/isthmus:${version}`);
+  expect(notes).not.toMatch(/\]\((?!https:|#)/);
+  const withoutLinks = (text: string): string => text.replaceAll(/\]\(.*?\)/g, "]");
+  expect(withoutLinks(readFileSync(join(root, "CHANGELOG.md"), "utf8"))).toContain(
+    withoutLinks(notes.slice(notes.indexOf("|\n\n") + 3)),
   );
 });
 
@@ -61,7 +67,7 @@ it("has a chart that installs the release's image", () => {
     "--set-file=config=deploy/kubernetes/one-bridge/isthmus.yaml",
   ];
   expect(run(helm === "none" ? "helm" : join(helm, "bin/helm"), args)).toContain(
-    `image: "isthmus:${version}"`,
+    `image: "ghcr.io/example/isthmus:${version}"`,
   );
 });
 
@@ -74,18 +80,23 @@ it("has the source of the Mix package, which compiles by itself", () => {
   );
 });
 
-it.each(architectures)("has an image for %s with its program and a health check", (architecture) => {
-  const image = join(folder, architecture);
-  mkdirSync(image);
-  run("tar", ["-xf", join(release, `isthmus-image-${architecture}.tar`)], image);
-  const [{ Config, Layers, RepoTags }] = JSON.parse(readFileSync(join(image, "manifest.json"), "utf8"));
-  expect(RepoTags).toContain(`docker.io/library/isthmus:${version}`);
-  const { architecture: made, config } = JSON.parse(readFileSync(join(image, Config), "utf8"));
-  expect([made, config.Labels.of]).toEqual([architecture, architecture]);
-  expect(config.Healthcheck.Test[1]).toBe("/usr/bin/isthmus");
-  run("tar", ["-xf", Layers.at(-1), "usr/bin/isthmus"], image);
-  run("cmp", [join(image, "usr/bin/isthmus"), join(release, `isthmus-linux-${architecture}`)]);
-});
+it.each(architectures)(
+  "has an image for %s with its program, the licences and a health check",
+  (architecture) => {
+    const image = join(folder, architecture);
+    mkdirSync(image);
+    run("tar", ["-xf", join(release, `isthmus-image-${architecture}.tar`)], image);
+    const [{ Config, Layers, RepoTags }] = JSON.parse(readFileSync(join(image, "manifest.json"), "utf8"));
+    expect(RepoTags).toContain(`docker.io/library/isthmus:${version}`);
+    const { architecture: made, config } = JSON.parse(readFileSync(join(image, Config), "utf8"));
+    expect([made, config.Labels.of]).toEqual([architecture, architecture]);
+    expect(config.Healthcheck.Test[1]).toBe("/usr/bin/isthmus");
+    for (const layer of Layers) run("tar", ["-xf", layer], image);
+    run("cmp", [join(image, "usr/share/doc/isthmus/LICENSE"), join(root, "LICENSE")]);
+    run("cmp", [join(image, "usr/share/doc/isthmus/isthmus-LICENSES"), join(release, "isthmus-LICENSES")]);
+    run("cmp", [join(image, "usr/bin/isthmus"), join(release, `isthmus-linux-${architecture}`)]);
+  },
+);
 
 it("has a bill of materials that CycloneDX's own library accepts, with all that the package needs", () => {
   const bill = join(release, "isthmus.cdx.json");
@@ -93,7 +104,7 @@ it("has a bill of materials that CycloneDX's own library accepts, with all that 
   // actions/attest refuses a bill without one
   expect(JSON.parse(readFileSync(bill, "utf8")).serialNumber).toMatch(/^urn:uuid:/);
   const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  expect(names).toEqual(expect.arrayContaining(["node", ...Object.keys(dependencies)]));
+  expect(names).toEqual(expect.arrayContaining(["node", "pino", ...Object.keys(dependencies)]));
   const library = ["@cyclonedx/cyclonedx-library@10", "ajv@8", "ajv-formats@3", "ajv-formats-draft2019@1"];
   run("npm", ["install", `--prefix=${folder}`, "--ignore-scripts", "--no-audit", ...library], folder);
   const program = `import { Spec, Validation } from "@cyclonedx/cyclonedx-library";

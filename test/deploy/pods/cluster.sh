@@ -124,6 +124,8 @@ mkdir -p pause context/dist
 echo 'int pause(void); int main(void) { for (;;) pause(); }' | gcc -x c -static -o pause/pause -
 printf 'FROM scratch\nCOPY . /\nENV PATH=/usr/bin\nENTRYPOINT ["/pause"]\n' >Containerfile
 cp "$PROJECT"/dist/isthmus-linux-"$(dpkg --print-architecture)" context/dist
+cp "$PROJECT"/dist/isthmus-LICENSES context/dist
+cp "$PROJECT"/LICENSE context
 until ctr version &>/dev/null; do sleep 0.2; done
 image pause:1 --file Containerfile pause
 image base:1 --file Containerfile "$BASE"

@@ -1,0 +1,63 @@
+// The pages in the repository are written for a reader with a clone. These functions rewrite them for a reader on npm or Hex.
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, posix } from "node:path";
+
+/** @import { Repository } from "./repository.mjs" */
+
+/** Code is matched too, so that nothing inside it is taken for a link. */
+const CODE_OR_LINK = /^ *```[\s\S]*?^ *```$|`[^`\n]*`|(\]\(|^\[[^\]\n]+\]: )(?!\w+:|#)([^)\s]+)/gm;
+
+/**
+ * Rewrites every page below `folder`.
+ * @param {string} folder a copy of `directory`
+ * @param {string} directory a path from the root of the repository
+ * @param {Repository} repository
+ */
+export function rewritePages(folder, directory, repository) {
+  for (const page of readdirSync(folder, { recursive: true }).filter((name) => name.endsWith(".md"))) {
+    const file = join(folder, page);
+    writeFileSync(file, publishedPage(readFileSync(file, "utf8"), posix.join(directory, page), repository));
+  }
+}
+
+/**
+ * @param {string} text
+ * @param {string} path the page's path from the root of the repository
+ * @param {Repository} repository
+ * @returns {string} the page with absolute links, and with commands that install from the registries
+ */
+export function publishedPage(text, path, { url, version }) {
+  const range = hexRange(version);
+  return text
+    .replace(CODE_OR_LINK, (code, opening, link) => {
+      if (link === undefined) return code;
+      // GitHub redirects from "blob" to "tree" if the path is a folder.
+      const view = /\.(png|svg)$/.test(link) ? "raw" : "blob";
+      return `${opening}${url}/${view}/v${version}/${posix.join(posix.dirname(path), link)}`;
+    })
+    .replace(/~\/isthmus\/packed\/alone\/isthmus(?:-([\w-]+))?\.tgz(?: +# .*)?/g, (_, library) =>
+      library === undefined ? "isthmus" : `@isthmus/${library}`,
+    )
+    .replace(/\{:isthmus_beam, (?:git|path): [^}]*\}/g, `{:isthmus_beam, "${range}"}`)
+    .replace(/\{isthmus_beam, \{git, .*?\}\}\}/g, `{isthmus_beam, "${range}"}`);
+}
+
+/** @param {Repository} repository @returns {string} the section of the release notes that has this version's addresses */
+export function installNotes({ url, version, image, chart }) {
+  return `### Install
+
+| What | How |
+| --- | --- |
+| The CLI and all libraries | \`npm install isthmus@${version}\` |
+| The client | \`npm install @isthmus/client@${version}\` |
+| The Mix package | \`{:isthmus_beam, "${hexRange(version)}"}\` |
+| The standalone binary | \`curl -fLo isthmus ${url}/releases/download/v${version}/isthmus-linux-amd64 && chmod +x isthmus\` |
+| The image | \`docker pull ${image}:${version}\` |
+| The chart | \`helm install isthmus ${chart} --version ${version} --set-file config=isthmus.yaml\` |
+`;
+}
+
+/** @param {string} version @returns {string} */
+function hexRange(version) {
+  return `~> ${version.split(".", 2).join(".")}`;
+}
