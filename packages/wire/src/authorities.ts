@@ -2,7 +2,7 @@
 // machine accepts. This file adds the system's CAs for connections that have no `ca` of their own.
 
 import { readdirSync, readFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 // A default import would be undefined under Jest, which compiles this file to CommonJS.
 import * as tls from "node:tls";
@@ -15,6 +15,7 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const FOLDER = "/etc/ssl/certs";
+const HASHED_NAME = /^[0-9a-f]{8}\.\d+$/;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 /** Client certificates are renewed, so the contexts of old ones must not pile up. */
 const MAX_CONTEXTS = 16;
@@ -58,14 +59,21 @@ function readAuthorities(): string[] {
     ...(bundle ? [bundle] : BUNDLES),
     ...(folders || FOLDER)
       .split(delimiter)
-      .flatMap((folder) => orNothing(() => readdirSync(folder).map((name) => join(folder, name)))),
+      .flatMap((folder) => orNothing(() => trustedFiles(folder, readdirSync(folder)))),
   ];
   const all = [
     ...(getCACertificates?.("default") ?? tls.rootCertificates),
-    ...orNothing(() => getCACertificates?.("system") ?? []),
+    // On Linux, this list has every file of the system's folder.
+    ...(process.platform === "linux" ? [] : orNothing(() => getCACertificates?.("system") ?? [])),
     ...files.flatMap((file) => orNothing(() => readFileSync(file, "latin1").match(CERTIFICATE) ?? [])),
   ];
   return [...new Map(all.map((pem) => [pem.replace(/\s/g, ""), pem])).values()];
+}
+
+/** OpenSSL reads only the hashed names in the system's folder, so any other file there may be a retired CA. */
+export function trustedFiles(folder: string, names: readonly string[]): string[] {
+  const trusted = resolve(folder) === FOLDER ? names.filter((name) => HASHED_NAME.test(name)) : names;
+  return trusted.map((name) => join(folder, name));
 }
 
 /** Each system has only some of the files. */

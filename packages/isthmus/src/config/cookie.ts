@@ -1,7 +1,7 @@
-import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
+import { homeFolder } from "@isthmus/wire/internal";
 import * as v from "valibot";
 import { about, either, flag, isRecord, map, secretFile } from "./schema-types.ts";
 
@@ -55,7 +55,6 @@ export interface CookieSource {
  */
 export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: CookieSource): Cookie {
   const { env, readCookieFile } = source;
-  const home = env["HOME"] ?? homedir();
   if (typeof given === "string") return Cookie.of(given);
   if ("file" in given) {
     return readCookieFile(resolvePath(given.file, source), {
@@ -63,7 +62,7 @@ export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: Co
     });
   }
   let missing: unknown;
-  for (const path of cookieFiles(home, env)) {
+  for (const path of cookieFiles(homeFolder(env), env)) {
     try {
       return readCookieFile(path, { checkPermissions: true });
     } catch (error) {
@@ -77,7 +76,7 @@ export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: Co
 
 /** Resolves a path in a configuration file against that file's folder, or against the home folder if it starts with `~/`. */
 export function resolvePath(path: string, { file, env }: Pick<CookieSource, "file" | "env">): string {
-  const full = path.startsWith("~/") ? join(env["HOME"] ?? homedir(), path.slice(2)) : path;
+  const full = path.startsWith("~/") ? join(homeFolder(env), path.slice(2)) : path;
   return resolve(dirname(file), full);
 }
 
