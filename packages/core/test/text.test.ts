@@ -9,8 +9,10 @@ it("reads charlists, binaries and chardata", () => {
   expect(toText(Array(500_000).fill(97))).toHaveLength(500_000);
 });
 
+it("reads atoms", () => expect([atom("my app"), true].map(toText)).toEqual(["my app", "true"]));
+
 it("writes a charlist of code points", () => expect(charlist("ü😀")).toEqual([252, 0x1f600]));
 
-it.each([[50], [atom("a")], [tuple(50)], [[-1]], [[1.5]], [[true]]])("refuses %o", (term) => {
+it.each([[50], [tuple(50)], [[-1]], [[1.5]], [[true]]])("refuses %o", (term) => {
   expect(() => toText(term)).toThrow(expect.objectContaining({ code: "TEXT_EXPECTED" }));
 });

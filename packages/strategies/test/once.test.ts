@@ -12,6 +12,7 @@ import {
 } from "@isthmus/strategies";
 import { dnsPoll } from "@isthmus/strategies/dns-poll";
 import { gossip } from "@isthmus/strategies/gossip";
+import { IsthmusError } from "@isthmus/wire";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { encodeHeartbeat } from "../src/gossip/packet.ts";
@@ -25,6 +26,27 @@ describe("discoverNodes", () => {
   it("returns the other nodes in order, each once", async () => {
     const strategy = epmd({ hosts: ["b@h", self, "a@h", "b@h"] });
     expect(await discoverNodes(strategy, { self })).toEqual([{ node: "a@h" }, { node: "b@h" }]);
+  });
+
+  it("adds up a name server's answers, and says that they may be partial", async () => {
+    let asked = 0;
+    // Each answer has 8 of 20 addresses, and most answers bring nothing new.
+    const resolver = () => {
+      const first = Math.floor(asked++ / 4);
+      return Array.from({ length: 8 }, (_, i) => `10.0.0.${1 + ((first + i) % 20)}`);
+    };
+    const found = await discoverNodes(dnsPoll({ query: "shop.example.org", resolver }), {
+      self,
+      clock: new FakeClock(),
+    });
+    expect([found.length, found.partial]).toEqual([20, true]);
+    expect((await discoverNodes(epmd({ hosts: ["a@h"] }), { self })).partial).toBe(false);
+  });
+
+  it("returns a partial answer if no other follows", async () => {
+    const start: Strategy["start"] = ({ report }) => report({ ok: true, nodes: ["a@h"], partial: true });
+    const found = await discoverNodes({ start, refresh() {}, async stop() {} }, { self, timeoutMs: 1 });
+    expect([found, found.partial]).toEqual([[{ node: "a@h" }], true]);
   });
 
   it("waits for all lookups of a strategy, and passes their endpoints on", async () => {
@@ -114,6 +136,15 @@ describe("connectNodes and disconnectNodes", () => {
     expect(published.mock.calls.map(([one]) => one)).toEqual([
       { node: "new@h", topologies: ["shop"], durationMs: 0 },
     ]);
+  });
+
+  it("dials a node again if it has also answered under another address", async () => {
+    const hooks = hooksWith();
+    const mismatch = new IsthmusError("HANDSHAKE_NAME_MISMATCH", "", { context: { found: "a@h" } });
+    hooks.connect.mockRejectedValueOnce(new Error("closed")).mockRejectedValueOnce(mismatch);
+    const failed = await connectNodes(["a@h", "a@other", "down@h"], { hooks });
+    expect(failed.map(({ node }) => node)).toEqual(["a@other", "down@h"]);
+    expect(hooks.connect.mock.calls.map(([node]) => node)).toEqual(["a@h", "a@other", "down@h", "a@h"]);
   });
 
   it("disconnects only connected nodes, and returns those that failed", async () => {

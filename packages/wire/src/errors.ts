@@ -1,4 +1,5 @@
 const BRAND = Symbol.for("@isthmus/error");
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 /** The details that an {@link IsthmusError} carries besides its code and message. */
 export interface IsthmusErrorOptions {
@@ -21,7 +22,7 @@ export class IsthmusError extends Error {
   constructor(code: string, message: string, options: IsthmusErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
-    this.context = options.context ?? {};
+    this.context = withoutInsides(options.context ?? {});
     Object.defineProperty(this, BRAND, { value: true });
   }
 
@@ -32,6 +33,19 @@ export class IsthmusError extends Error {
     if (prototype === IsthmusError.prototype) return isIsthmusError(value);
     return Object.prototype.isPrototypeOf.call(prototype, value as object);
   }
+}
+
+/**
+ * In an uncaught error, Node.js ignores how a value wants to be printed, and would show the internal fields of every atom.
+ * It does not call getters, so such values get one. `console.log` and loggers still show them.
+ */
+function withoutInsides(context: IsthmusError["context"]): IsthmusError["context"] {
+  const hidden = Object.entries(context).filter(([, value]) => value instanceof Object && INSPECT in value);
+  if (hidden.length === 0) return context;
+  const fields = Object.getOwnPropertyDescriptors(context);
+  for (const [name, value] of hidden)
+    fields[name] = { get: () => value, enumerable: true, configurable: true };
+  return Object.defineProperties({}, { ...fields, [INSPECT]: { value: () => ({ ...context }) } });
 }
 
 /** Whether `error` is an {@link IsthmusError}, even if another copy of this package created it. */

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { IsthmusError, isIsthmusError } from "../src/index.ts";
 
@@ -9,4 +10,13 @@ it("has a code, a cause and a context, and is recognized across copies of the pa
   expect(isIsthmusError(cause)).toBe(false);
   const foreign = Object.assign(new Error("x"), { [Symbol.for("@isthmus/error")]: true });
   expect(isIsthmusError(foreign)).toBe(true);
+});
+
+it("hides the insides of a term in its context when it is uncaught", () => {
+  const reason = { hashA: 1, [inspect.custom]: () => "undef" };
+  const error = new IsthmusError("SOME_CODE", "It did not work.", { context: { reason } });
+  // Node.js prints an uncaught error with these options.
+  expect(inspect(error, { customInspect: false, depth: 5 })).not.toContain("hashA");
+  expect(inspect(error)).toContain("{ reason: undef }");
+  expect({ ...error.context }["reason"]).toBe(reason);
 });
