@@ -1,7 +1,7 @@
 // `isthmus attach` on loopback: its messages, its environment, the record, and what a person cannot reach.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readFileSync, renameSync, statSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { startBridge } from "@isthmus/bridge";
 import { laptopOptions } from "@isthmus/bridge/internal";
@@ -200,6 +200,23 @@ it("passes piped input to a command that is no remote shell, and reads a token f
   expect(String(output)).toBe("piped\n");
 });
 
+it("does not join another token's session, however long TMPDIR is", async () => {
+  const TMPDIR = join(files.folder, "t".repeat(110));
+  mkdirSync(TMPDIR);
+  const first = launch(trusted(), { TMPDIR });
+  await until(() => first.output.includes("Press Ctrl+C"), "attach is open");
+  const second = await attach(trusted("--", "true"), { TMPDIR, ISTHMUS_TOKEN: `alice:${SECRET}x` });
+  first.signal("SIGTERM");
+  await first.ended;
+  expect(second.output).toContain("ATTACH_TOKEN_INVALID");
+});
+
+it("starts a tool with a dynamic name", async () => {
+  const code = `net_kernel:connect_node(N), io:format("~p", [{erpc:call(N, erlang, abs, [-42])}])`;
+  const args = evaluate("erl", code).map((one) => one.replace(/^me@/, "undefined@"));
+  expect(await attach(args)).toEqual({ status: 0, output: expect.stringContaining("{42}") });
+});
+
 it("a name may have a dot, and adding or removing it is recorded", async () => {
   const secret = `smith-${SECRET}`;
   await reload(config(`${ALICE}\n    alice.smith: { secret: ${secret} }`));
@@ -255,7 +272,7 @@ eachOtp("the record", ({ erl }) => {
   it("has every call and spawn, with hashes for compiled code and for what is cut off", async () => {
     const before = record().length;
     const code = `[erpc:call(N, erlang, abs, [-1]) || _ <- lists:seq(1, 300)],
-      spawn(N, timer, sleep, [1]),
+      spawn(N, timer, sleep, [101]),
       gen_server:cast({runtime_server, N}, {evaluate_code, elixir, <<"1 + 1">>}),
       gen_server:call({rex, N}, {call, erlang, abs, [-2], user}),
       Captured = <<"a captured value">>,
@@ -271,7 +288,7 @@ eachOtp("the record", ({ erl }) => {
     const call = { person: "alice", event: "call", node: "shop1@127.0.0.1" };
     expect(lines).toMatchObject([
       ...Array(300).fill({ ...call, function: "erlang:abs/1", text: "[-1]" }),
-      { event: "spawn", function: "timer:sleep/1", text: "[1]" },
+      { event: "spawn", function: "timer:sleep/1", text: "[101]" },
       { event: "input", to: "runtime_server", text: expect.stringContaining('<<"1 + 1">>') },
       { ...call, function: "erlang:abs/1", text: "[-2]" },
       { text: expect.stringMatching(/^\[#Fun<erl_eval sha256:\w{64}>\(.*a captured value.*\)\]$/) },

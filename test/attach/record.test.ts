@@ -19,6 +19,8 @@ try do f.(1) rescue e in RuntimeError -> e.message after :ok end
 for n <- 1..10//2, n > 3, into: %{} do {n, opts[:limit]} end
 Enum.map(list, &(&1 + 1))
 Enum.each(list, &IO.puts/1)
+Enum.each([101, 102, 103], &Shop.Orders.cancel/1)
+f(~c"efg", "für\0\x01 \"a\" \#{b}\n", "\xffa", "\0#{c}")
 "total: #{order.total} für #{name}"
 ~r"a\d+"i =~ ~s/say "#{what}"/
 <<size :: 8, rest :: binary>> = data

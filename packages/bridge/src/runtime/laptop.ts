@@ -1,21 +1,12 @@
 // What the bridge on a laptop does for the tools there, beyond forwarding signals. The holder of `isthmus attach` uses it.
 
 import type { HiddenNode } from "@isthmus/core";
-import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { Atom, atom, encode, Fun, Pid, type Term, TermReader, tuple } from "@isthmus/etf";
-import { mirrorName } from "../mirror/mirror-names.ts";
-import { CLUSTER_END, LOOPBACK_NAMES, VERSION_REQUESTS } from "../plan/people.ts";
-import { readTuple } from "../router/read-tuple.ts";
+import { type Atom, atom, type Term } from "@isthmus/etf";
+import { CLUSTER_END, VERSION_REQUESTS } from "../plan/people.ts";
 import type { Router } from "../router/router.ts";
-import { elementsOf, stringOf } from "../sites/record-terms.ts";
+import { stringOf } from "../sites/record-terms.ts";
 import type { Bridge } from "./bridge.ts";
-
-const IO_REQUEST = atom("io_request");
-const SETOPTS = atom("setopts");
-const EXPAND_FUN = atom("expand_fun");
-/** IEx's request has about 200 bytes. Larger messages are not decoded at all. */
-const MAX_REQUEST_BYTES = 2048;
-const reader = new TermReader({ maxElements: 256 });
+import { LaptopShells } from "./laptop-shells.ts";
 
 /** The versions that a node runs. A version is undefined if the node does not have it or does not answer. */
 export type Versions = Readonly<Record<keyof typeof VERSION_REQUESTS, string | undefined>>;
@@ -31,7 +22,9 @@ export class LaptopTools {
     const laptop = bridge.router("laptop");
     this.node = laptop.node;
     this.#cluster = bridge.router("cluster");
-    this.#cluster.rewrite = (signal) => this.#withLoopbackName(signal);
+    const shells = new LaptopShells(laptop, this.#cluster);
+    laptop.rewrite = (signal) => shells.fromLaptop(signal);
+    this.#cluster.rewrite = (signal) => shells.fromCluster(signal);
     // A tool may have a default cookie of its own, so it is given the session's cookie for each mirror.
     const setCookie = (tool: string, mirror: Atom): void =>
       this.node.processes.erpc.cast(tool, "erlang", "set_cookie", [mirror, atom(cookie)]);
@@ -58,44 +51,6 @@ export class LaptopTools {
     const rex = { name: `rex@${node}`, node: CLUSTER_END };
     return versions((request) => this.#cluster.node.processes.call(rex, request));
   }
-
-  /**
-   * At each prompt, IEx sets the terminal's `expand_fun` to a fun that has captured `node()` and calls that node when Tab is pressed.
-   * The laptop cannot reach that name, so it is replaced with the name of the node's mirror.
-   */
-  #withLoopbackName(signal: Signal): Signal {
-    const { kind, from } = signal;
-    if (kind !== SIGNAL.SEND || signal.size > MAX_REQUEST_BYTES || !(from instanceof Pid)) return signal;
-    const real = this.#cluster.nodeOf(from);
-    if (real === undefined) return signal;
-    const request = readTuple(signal, reader, (_, size) => {
-      if (size !== 4 || reader.term() !== IO_REQUEST) return undefined;
-      const [sender, replyAs, [verb, options, more]] = [
-        reader.term(),
-        reader.term(),
-        elementsOf(reader.term()),
-      ];
-      if (verb !== SETOPTS || !Array.isArray(options) || more !== undefined) return undefined;
-      const mirror = atom(mirrorName(LOOPBACK_NAMES, real.text));
-      const changed = options.map((option: Term) => renamed(option, real, mirror));
-      return tuple(IO_REQUEST, sender, replyAs, tuple(SETOPTS, changed));
-    });
-    if (request === undefined) return signal;
-    const copy = signal.detach();
-    // The new body follows the old bytes, which may contain a trace token. Its version byte is skipped.
-    const kept = copy.bytes.subarray(0, copy.tokenEnd);
-    copy.bytes = Buffer.concat([kept, encode(request)]);
-    copy.bodyStart = kept.length + 1;
-    copy.bodyEnd = copy.bytes.length;
-    return copy;
-  }
-}
-
-function renamed(option: Term, real: Atom, mirror: Atom): Term {
-  const [key, fun, more] = elementsOf(option);
-  if (key !== EXPAND_FUN || !(fun instanceof Fun) || more !== undefined) return option;
-  const free = fun.free.map((value) => (value instanceof Atom && value.text === real.text ? mirror : value));
-  return tuple(EXPAND_FUN, new Fun({ ...fun, free }));
 }
 
 async function versions(call: (request: Term) => Promise<Term>): Promise<Versions> {

@@ -1,8 +1,9 @@
 // Turns an Elixir syntax tree back into code. Since Elixir 1.19, IEx parses a line on the laptop, so the text never reaches the
 // bridge. The result is on one line, and parses to the same tree. Anything that is not a syntax tree is printed as a term.
 
+import { isUtf8 } from "node:buffer";
 import { Atom, isCharlist, type Term } from "@isthmus/etf";
-import { elementsOf, type TermPrinter } from "./record-terms.ts";
+import { elementsOf, MAX_PRINTED, type TermPrinter } from "./record-terms.ts";
 
 /** Elixir's binary operators, from the lowest precedence to the highest. */
 const LEVELS: readonly (readonly ["left" | "right", string])[] = [
@@ -31,6 +32,7 @@ const TIGHTEST = LEVELS.length;
 const UNARY = new Set(["+", "-", "!", "^", "not", "~~~", "@"]);
 const BLOCK_KEYS = new Set(["do", "else", "rescue", "catch", "after"]);
 const IDENTIFIER = /^[\p{L}_][\p{L}\p{M}\p{N}_]*[?!]?$/u;
+const ESCAPES: Readonly<Record<string, string>> = { "\0": "\\0", "\t": "\\t", "\n": "\\n", "\r": "\\r" };
 /** Deeper trees are printed as terms, which needs no stack. */
 const MAX_DEPTH = 300;
 
@@ -72,7 +74,9 @@ class Source {
   }
 
   #literal(term: Term): string {
-    return this.#terms.print(term, "elixir");
+    const text = this.#terms.print(term, "elixir");
+    // A binary in a syntax tree was typed as a string, whatever it contains.
+    return Buffer.isBuffer(term) && text.startsWith("<<") ? escaped(term.subarray(0, MAX_PRINTED)) : text;
   }
 
   #all(trees: readonly Term[], separator = ", "): string {
@@ -83,7 +87,7 @@ class Source {
     if (clausesOf(tree)) return `(${this.body(tree)})`;
     const keywords = keywordsOf(tree);
     if (keywords) return `[${this.#pairs(keywords)}]`;
-    if (Array.isArray(tree)) return isCharlist(tree) ? this.#literal(tree) : `[${this.#all(tree)}]`;
+    if (Array.isArray(tree)) return `[${this.#all(tree)}]`;
     const parts = elementsOf(tree);
     if (parts.length === 2) return `{${this.#all(parts)}}`;
     const [name, , context] = parts;
@@ -217,6 +221,16 @@ class Source {
     });
     return printed.join("");
   }
+}
+
+function escaped(bytes: Buffer): string {
+  const encoding = isUtf8(bytes) ? "utf8" : "latin1";
+  const inHex = (one: string): string => Buffer.from(one, encoding).toString("hex").replace(/../g, "\\x$&");
+  const text = bytes
+    .toString(encoding)
+    .replace(/["\\]|#\{/g, "\\$&")
+    .replace(encoding === "utf8" ? /\p{Cc}/gu : /[^ -~]/g, (one) => ESCAPES[one] ?? inHex(one));
+  return `"${text}"`;
 }
 
 function nameOf(term: Term | undefined): string | undefined {

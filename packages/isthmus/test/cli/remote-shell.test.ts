@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { withNode } from "../../src/cli/attach/command.ts";
-import { isRemoteShell } from "../../src/cli/attach/remote-shell.ts";
+import { isRemoteShell, withName } from "../../src/cli/attach/remote-shell.ts";
 
 it.each([
   [["iex", "--name", "me@127.0.0.1", "--remsh", "{node}"], true],
@@ -26,4 +26,14 @@ it.each([
   [`sh -c node={node};./check-\${node}`, `sh -c node=a@h;./check-\${node}`],
 ])("runs %s as %s", (command, expected) => {
   expect(withNode(command.split(" "), "a@h").join(" ")).toBe(expected);
+});
+
+it.each([
+  ["iex --remsh n", {}, "iex --name me@127.0.0.1 --remsh n"],
+  ["/bin/erl -remsh n", {}, "/bin/erl -name me@127.0.0.1 -remsh n"],
+  ["iex --remsh n --name a@h", {}, undefined],
+  ["iex --remsh n", { ERL_FLAGS: "-name a@h" }, undefined],
+  ["./console --remsh n", {}, undefined],
+])("gives %s with %j a name if it needs one", (command, env, expected) => {
+  expect(withName(command.split(" "), env).join(" ")).toBe(expected ?? command);
 });

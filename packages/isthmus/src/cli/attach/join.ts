@@ -8,6 +8,7 @@ import { connect, type Socket } from "node:net";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { join as joinPath } from "node:path";
 import { isthmusError } from "../../errors.ts";
+import { fitsSocket } from "../../socket-path.ts";
 import { HOLDER_VARIABLE, linesOf, type Message, type Session, type Target } from "./messages.ts";
 
 /** A holder may be stopping just as we connect, and another command may be starting one. */
@@ -45,13 +46,14 @@ function socketPath({ url, person, secret }: Target): string {
   const key = JSON.stringify([hostname(), url, person, secret]);
   const name = createHash("sha256").update(key).digest("hex").slice(0, 24);
   if (process.getuid === undefined) return `\\\\.\\pipe\\isthmus-${userInfo().username}-${name}`;
-  const folder = joinPath(tmpdir(), `isthmus-${process.getuid()}`);
+  const own = `isthmus-${process.getuid()}`;
+  const folder = joinPath(fitsSocket(joinPath(tmpdir(), own, name)) ? tmpdir() : "/tmp", own);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
   } catch (cause) {
     throw isthmusError(
       "ATTACH_FAILED",
-      `The folder ${folder} cannot be created. Set TMPDIR to a writable folder.`,
+      `The folder ${folder} cannot be created. Set TMPDIR to a writable folder with a short path.`,
       { cause },
     );
   }
@@ -61,7 +63,7 @@ function socketPath({ url, person, secret }: Target): string {
     return joinPath(folder, name);
   throw isthmusError(
     "ATTACH_FAILED",
-    `${folder} must be a folder that only you can access. Remove it, or set TMPDIR to another folder.`,
+    `${folder} must be a folder that only you can access. Remove it, or set TMPDIR to another folder with a short path.`,
   );
 }
 

@@ -1,8 +1,9 @@
-// Recognizes the commands that open a remote shell. At the end of its input, a remote IEx shell halts the node that it runs on, so
-// such a command must have a terminal. It also has no unsaved work, so it can be ended when its connection is lost.
+// Recognizes the commands that open a remote shell. Such a command needs a terminal and a node name. It also has no unsaved work,
+// so it can be ended when its connection is lost. This is a guess, on which production's safety does not depend: the laptop's
+// bridge keeps every shell from halting its node.
 
 import { closeSync, openSync, readSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, parse } from "node:path";
 import { listNames } from "@isthmus/epmd-client";
 
 /** The flags whose argument is itself a command line, as in `sh -c` and `iex --erl`. */
@@ -23,6 +24,24 @@ export function isRemoteShell(command: readonly string[]): boolean {
     (word, i) =>
       /^--?remsh$/.test(word) || (i > 0 && RELEASE_COMMANDS.has(word) && mayBeScript(words[i - 1]!)),
   );
+}
+
+/** Names a shell that has no node name. It would otherwise take a short name, with which it cannot reach the mirrors. */
+export function withName(
+  command: readonly string[],
+  env: NodeJS.ProcessEnv = process.env,
+): readonly string[] {
+  const flags = ["ERL_AFLAGS", "ERL_FLAGS", "ERL_ZFLAGS", "ELIXIR_ERL_OPTIONS"].flatMap(
+    (name) => env[name]?.split(/\s+/) ?? [],
+  );
+  const mayHaveName = [...wordsOf(command), ...flags].some((one) =>
+    /^--?(s?name|args_file|vm-args)$/.test(one),
+  );
+  const at = command.findIndex((one) => /^--?remsh$/.test(one));
+  // A script may add a name of its own.
+  const isDirect = command.slice(0, at).some((one) => /^(iex|erl)$/.test(parse(one).name));
+  if (mayHaveName || at < 0 || !isDirect) return command;
+  return command.toSpliced(at, 0, command[at]!.replace("remsh", "name"), "me@127.0.0.1");
 }
 
 /** Numbers the shell's own node name if it is in use, so that the same command works in a second terminal. */
