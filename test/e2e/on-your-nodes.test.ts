@@ -19,6 +19,7 @@ const UNSEEN = [
   "net_adm:ping/1",
   "net_kernel:monitor_nodes/2",
   "net_kernel:node_info/2",
+  "pg:which_groups/1",
 ];
 
 /** Records in the table `seen` what the processes that the bridge spawns are asked to run. */

@@ -91,6 +91,53 @@ it("holds a new bridge with a misspelled PubSub, but not one that adds or remove
   await isReady(await bridge("d", forwarding()));
 });
 
+it("holds a new bridge with a misspelled function until a node has it, but not one that adds or removes a function", async () => {
+  const [shop, billing] = await Promise.all([poolNode(clusters, "shop"), server(29)]);
+  const exporting = (...all: string[]) => ({
+    routes: all.map((one) => ({ from: "shop", to: "billing", function: one, nodes: ["billing*"] })),
+  });
+  const states = (one: Bridge) => one.status().targets.map(({ nodes }) => nodes[0]?.state);
+  // The node has not loaded `sofs` yet.
+  const old = await bridge("a", exporting("sofs:set/1", "never:there/0"));
+  await formed([old]);
+  await expect.poll(() => states(old), SOON).toEqual(["up", "missing"]);
+  const typo = await bridge("b", exporting("sosf:set/1"));
+  await expect.poll(() => states(typo), SOON).toEqual(["missing"]);
+  await isHeld(typo, "found that function on no node, while a@127.0.0.1 serves sofs:set/1");
+  expect(await shop.eval("catch isthmus_pool:call(sosf, set, [1])")).toContain("undef");
+  await isReady(await bridge("c", exporting("sofs:set/1", "sofs:set/9")));
+  await isReady(await bridge("d", exporting("lists:sum/1")));
+  await cut(billing, "b");
+  await heal(billing, "b");
+  await expect.poll(() => states(typo), SOON).toEqual(["missing"]);
+  expect(typo.status().pool!.held).toBe(true);
+  await billing.eval(`{ok, _, Code} = compile:forms([{attribute, 1, module, sosf}, {attribute, 1, export, [{set, 1}]},
+    {function, 1, set, 1, [{clause, 1, [{var, 1, '_'}], [], [{atom, 1, ok}]}]}]), code:load_binary(sosf, "", Code)`);
+  await isReady(typo);
+  expect(states(typo)).toEqual(["up"]);
+});
+
+it("switches to a new first node together, so that no bridge leaves the list", async () => {
+  const [shop, second] = await Promise.all([poolNode(clusters, "shop"), server()]);
+  const routes = [
+    { from: "shop", to: "billing", function: "erlang:node/0", nodes: ["billing3*", "billing*"] },
+  ];
+  const [a, b] = await Promise.all([bridge("a", { routes }), bridge("b", { routes })]);
+  await formed([a, b]);
+  const group = "{isthmus, function, erlang, node, 0}";
+  await eventually(shop, listed(group), names("a", "b"));
+  const first = await server();
+  const through = (name: string) => `erpc:call('${name}@127.0.0.1', erlang, node, [])`;
+  const listsFor = (ms: number) =>
+    shop.eval(`lists:usort([begin timer:sleep(10), ${listed(group)} end || _ <- lists:seq(1, ${ms / 10})])`);
+  await first.eval("timer:sleep(1000), net_adm:ping('a@127.0.0.1')");
+  expect(await listsFor(800)).toBe(`[${names("a", "b")}]`);
+  expect(await shop.eval(through("a"))).toBe(`'${second.node}'`);
+  const [lists] = await Promise.all([listsFor(800), first.eval("net_adm:ping('b@127.0.0.1')")]);
+  expect(lists).toBe(`[${names("a", "b")}]`);
+  for (const name of ["a", "b"]) await eventually(shop, through(name), `'${first.node}'`);
+});
+
 it.each([0, 1])(
   "keeps a bridge that flaps in cluster %i off the list, while another serves",
   async (side) => {

@@ -30,6 +30,12 @@ export async function membersOf(node: NodeWatcher, group: Term): Promise<Pid[] |
   return listIn(answered(answer)).filter((member) => member instanceof Pid);
 }
 
+/** @returns no groups if there are too many to read */
+export async function groupsOn(node: NodeWatcher): Promise<readonly Term[]> {
+  const answer = await node.ask("pg", "which_groups", [LIST_SCOPE], Infinity);
+  return answer.kind === "none" && answer.cause === "unreadable" ? [] : listIn(answered(answer));
+}
+
 export async function hiddenNodes(node: NodeWatcher): Promise<readonly Term[]> {
   return listIn(await call(node, "erlang", "nodes", atom("hidden")));
 }

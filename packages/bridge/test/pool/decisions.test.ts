@@ -1,14 +1,27 @@
 import { describe, expect, it } from "vitest";
-import { ANY_NODE, COST, doesBetter, step, UNUSED } from "../../src/pool/decisions/compare.ts";
+import {
+  ANY_NODE,
+  COST,
+  choiceLines,
+  doesBetter,
+  readChoice,
+  step,
+  UNUSED,
+} from "../../src/pool/decisions/compare.ts";
 import { nextLosses } from "../../src/pool/decisions/flapping.ts";
 import { isListed } from "../../src/pool/decisions/listing.ts";
 import { describeHolds, nextHolds } from "../../src/pool/decisions/rollout.ts";
 import { wantsSeat } from "../../src/pool/decisions/seating.ts";
+import { waitsToSwitch } from "../../src/pool/decisions/switching.ts";
 
 const own = (parts = {}) => ({ key: "orders", cost: 0, duty: "serve orders", ...parts });
 const other = (parts = {}) => ({ bridge: "b@h", cost: 0, isReady: true, ...parts });
 const steps = (...all: string[]) => ({ choice: { routes: "same", steps: all } });
 const on = (node: string, position = 0, isReady = true) => steps(step(node, position, isReady));
+const waiting = (node: string, next: string) => ({
+  choice: { ...on(node).choice, next: on(next).choice.steps },
+});
+const UNFOUND = { unfound: { listed: new Set(["listed"]) } };
 const MISSING = { cost: undefined };
 const SILENT = { cost: COST.SILENT, isSilent: true };
 const TYPO = { pubSubs: [], emptyPubSubs: ["App.Pubsub"] };
@@ -22,6 +35,11 @@ it.each([
   ["an earlier place in nodes, with a later name", on("a@h", 10), on("z@h", 9), true],
   ["an earlier node that is stopping", on("n2@h"), on("n1@h", 0, false), false],
   ["an earlier node, with other nodes", on("n2@h"), { choice: { ...on("n1@h").choice, routes: "x" } }, false],
+  ["an earlier node that it does not use yet", on("n2@h"), waiting("n2@h", "n1@h"), false],
+  ["the node that we are about to use", waiting("n2@h", "n1@h"), on("n1@h"), false],
+  ["a wait on a node that we have lost", on("n3@h"), waiting("n2@h", "n1@h"), true],
+  ["a function that we do not list, while ours is not found", UNFOUND, { serves: { key: "other" } }, true],
+  ["a function that a reload has added here", UNFOUND, { serves: { key: "listed" } }, false],
   ["an older release", on("n2@h"), {}, false],
   ["a weighted route, while we use weight 0", steps(UNUSED, ANY_NODE), steps(ANY_NODE), true],
   ["a PubSub that we do not list, while ours is empty", TYPO, { pubSubs: ["App.PubSub"] }, true],
@@ -114,6 +132,8 @@ describe("a new bridge", () => {
     ["the server is away", MISSING, [], { now: 599_000 }, true],
     ["the server has been away for ten minutes", MISSING, [], { now: 600_000 }, false],
     ["the other has done better for a day", MISSING, [{}], { now: 86_400_000 }, true],
+    ["a calling node has just gone", { ...MISSING, isAboutCaller: true }, [], { now: 9000 }, true],
+    ["a calling node has gone for good", { ...MISSING, isAboutCaller: true }, [], { now: 10_000 }, false],
     ["both have failed over", { cost: 1 }, [{ cost: 1 }], {}, true],
     ["it does as well", {}, [], {}, false],
     ["a reload has removed the route", undefined, [], {}, false],
@@ -155,4 +175,20 @@ it.each([
     return (losses.pausedUntil - now) / 1000;
   });
   expect(pauses).toEqual(seconds);
+});
+
+it.each([
+  ["is alone", [], false],
+  ["is the first", [on("n2@h"), waiting("n2@h", "n1@h")], true],
+  ["is the last", [waiting("n2@h", "n1@h")], false],
+  ["sees that another has switched", [on("n2@h"), on("n1@h")], false],
+  ["is ahead of a standby", [{ ...on("n2@h"), cost: 1 }], false],
+])("a bridge that has found an earlier node and %s", (_, others, waits) => {
+  expect(waitsToSwitch(own(waiting("n2@h", "n1@h")), others.map(other))).toBe(waits);
+});
+
+it("publishes a wait so that release 0.5 sees only the node in use", () => {
+  const { choice } = waiting("n2@h", "n1@h");
+  expect(readChoice(choiceLines(choice))).toEqual(choice);
+  expect(doesBetter(other(steps(...choiceLines(choice).slice(1))), own(on("n2@h")))).toBe(false);
 });

@@ -8,6 +8,8 @@ import { advantage, COST, type OtherEntry, type OwnEntry } from "./compare.ts";
 
 /** A hold ends if the other bridge has not done better for this long, because the server may be gone for good. */
 const EXPIRY_MS = 10 * 60_000;
+/** The same for a calling node. Callers come and go with every deployment, and one that no bridge reaches needs none. */
+const CALLER_EXPIRY_MS = 10_000;
 /** A bridge has gone when no node has listed it for this long. It needs some time to reconnect. */
 const GONE_MS = 5000;
 /** The same, after all nodes that listed it have been replaced. Its discovery may find the new ones a poll later than ours. */
@@ -53,6 +55,7 @@ export function nextHolds(before: readonly Hold[], { now, entries, nodes, bridge
   return entries.flatMap(({ own, others }) => {
     const { key, duty } = own;
     if (duty === undefined) return [];
+    const expiryMs = own.isAboutCaller ? CALLER_EXPIRY_MS : EXPIRY_MS;
     const holds = new Map<string, Hold>();
     const add = (other: OtherEntry, betterAt: number, last?: Hold): void => {
       const reason = reasonToHold(own, other, dials);
@@ -61,7 +64,7 @@ export function nextHolds(before: readonly Hold[], { now, entries, nodes, bridge
       const presentAt = listed === undefined && nodes.size > 0 ? (last?.presentAt ?? now) : now;
       const goneMs = listedOn.some((node) => nodes.has(node)) ? GONE_MS : DISCOVERY_MS;
       const hasGone = listed?.isStopping === true || now - presentAt >= goneMs;
-      if (reason !== undefined && !hasGone && now - betterAt < EXPIRY_MS)
+      if (reason !== undefined && !hasGone && now - betterAt < expiryMs)
         holds.set(other.bridge, { key, duty, other, reason, betterAt, presentAt, listedOn });
     };
     for (const hold of remembered.get(key) ?? []) add(hold.other, hold.betterAt, hold);
@@ -87,6 +90,8 @@ function reasonToHold(own: OwnEntry, other: OtherEntry, dials: Rollout["dials"])
   const better = advantage(other, own);
   if (better === undefined || other.isInbound || (cost !== undefined && other.cost >= COST.SILENT))
     return undefined;
+  if (better.kind === "function")
+    return `cannot ${duty}, because it has found that function on no node, while ${bridge} serves ${better.name}`;
   if (cost === undefined || isSilent) return `cannot ${duty}, although ${bridge} can`;
   // The functions of a module are compared one by one, because the other bridge may export different ones.
   if (isSum) return undefined;
