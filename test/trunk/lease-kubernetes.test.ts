@@ -27,11 +27,8 @@ const ttlMs = 3_000;
 
 /** The objects that the documentation says are needed. */
 function documented(): readonly ApiObject[] {
-  const page = readFileSync(new URL("../../docs/high-availability.md", import.meta.url), "utf8");
-  const block = [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].find(([, text]) =>
-    text!.includes("kind: Role"),
-  );
-  return parseAllDocuments(block![1]!).map((document) => document.toJS());
+  const file = new URL("../../deploy/kubernetes/lease-account.yaml", import.meta.url);
+  return parseAllDocuments(readFileSync(file, "utf8")).map((document) => document.toJS());
 }
 
 describe.skipIf(kubernetesMissing)(
