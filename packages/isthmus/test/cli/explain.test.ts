@@ -19,7 +19,7 @@ it.each([
   ["noconnection", /isthmus status/],
   ["Invalid challenge reply", /HANDSHAKE_COOKIE_REJECTED/],
   ["signal denied", /^signal denied\n\n.*denied/],
-  ["max_bytes", /^policy\[\]\.max_bytes\n {2}.*denied/],
+  ["max_bytes", /^policy\[\]\.max_bytes\n {2}.*denied/m],
   ["policy[3].max_bytes", /^policy\[\]\.max_bytes\n {2}.*denied/],
   ["clusters.shop.cookie", /^clusters\.NAME\.cookie\n/],
   ["clusters.shop.cokie", /^clusters\n/],

@@ -21,7 +21,7 @@ import type { ConfigProblem } from "../../src/config/problem.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
 import { keysAt } from "../../src/config/shapes.ts";
 import { wholeSchema as formSchema, parseFormConfig } from "../../src/form/config.ts";
-import { DH_PARAMETERS, FORM, LEASES, POOL, RUN } from "./complete-files.ts";
+import { DH_PARAMETERS, FORM, LEASES, POOL, RUN, WEB } from "./complete-files.ts";
 
 let made: Certificates;
 beforeAll(() => {
@@ -149,10 +149,11 @@ const json = (text: string): string => JSON.stringify(parse(text), null, 1);
 const files = [
   ["run", complete(LEASES[0])],
   ["form", FORM],
+  ["run", WEB],
 ] as const;
 
 describe("a complete file", () => {
-  it.each([...LEASES.map((lease) => ["run", complete(lease)] as const), ["run", POOL] as const, files[1]])(
+  it.each([...LEASES.map((lease) => ["run", complete(lease)] as const), ["run", POOL] as const, ...files.slice(1)])(
     "is taken: %s",
     async (command, text) => {
       await read[command](text);
@@ -160,7 +161,7 @@ describe("a complete file", () => {
   );
 
   it.each([
-    ["run", wholeSchema, [...LEASES.map(complete), POOL]],
+    ["run", wholeSchema, [...LEASES.map(complete), POOL, WEB]],
     ["form", formSchema, [FORM, FORM.replace("port: 9100", "epmd: { port: 4369 }")]],
   ] as const)("has every key: %s", (_command, schema, texts) => {
     const unused = new Map<string, Set<string>>();

@@ -15,9 +15,10 @@ const load = (keys: string, more = "") =>
 const warnings = async (keys: string, more = "") => (await load(keys, more)).warnings.map(({ name }) => name);
 
 describe("the entry of a PubSub", () => {
-  it("has a warning only without all three keys", async () => {
+  it("has a warning unless it says which topics cross", async () => {
     expect(await warnings("phoenix_pubsub: Shop.PubSub")).toEqual(["all_topics"]);
-    for (const key of ['topics: "*"', "except_topics: a", "dispatchers: My.Dispatcher"])
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: My.Dispatcher")).toEqual(["all_topics"]);
+    for (const key of ['topics: "*"', "except_topics: a"])
       expect(await warnings(`phoenix_pubsub: Shop.PubSub, ${key}`)).toEqual([]);
   });
 
@@ -78,9 +79,9 @@ describe("the entry of a PubSub", () => {
     expect((await load("phoenix_pubsub: Shop.PubSub, presence: true, topics: []")).groups[0]!.topics).toEqual(
       [],
     );
-    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: Shop.*")).toEqual([]);
-    expect(await warnings('phoenix_pubsub: Shop.PubSub, dispatchers: "*"')).toEqual(["all_dispatchers"]);
-    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: any")).toEqual(["misread"]);
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: Shop.*")).toEqual([]);
+    expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: "*"')).toEqual(["all_dispatchers"]);
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: any")).toEqual(["misread"]);
   });
 
   it("warns about operations that run code, and refuses those that no payload can be", async () => {
