@@ -13,7 +13,7 @@ export const NIGHTLY_PARTS = {
   deploy: /^test\/(deploy|releases|runtimes)\//,
   faults: /^test\/(faults|fairness|pool|trunk)\//,
   discovery: /^test\/(discovery|formation|applications)\//,
-  boundary: /^test\/(attacks|interop)\//,
+  boundary: /^test\/(attacks|interop|strict)\//,
   rest: /^/,
 };
 

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import type { BridgeOptions } from "@isthmus/bridge";
 import { afterEach, expect, it } from "vitest";
-import { startTwoClusters, until } from "../e2e/two-clusters.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { isNightly } from "../support/nightly.ts";
 import type { OtpRelease } from "../support/peers.ts";
+import { startTwoClusters, until } from "../support/two-clusters.ts";
 import { SCENARIOS } from "./beam-scenarios.ts";
 
 const ALL = [

@@ -8,12 +8,12 @@ import { laptopOptions } from "@isthmus/bridge/internal";
 import { webSocket } from "@isthmus/trunk";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { decodeHello, decodeMessage, encodeHello } from "../../packages/trunk/src/codec.ts";
-import { BridgeCommands, command, type RunningBridge, start } from "../e2e/bridge-command.ts";
-import { until } from "../e2e/two-clusters.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { eachOtp } from "../support/peers.ts";
-import { makeCertificates } from "../trunk/certificates.ts";
+import { makeCertificates } from "../support/trunk-certificates.ts";
+import { until } from "../support/two-clusters.ts";
 
 const SECRET = "alice-0123456789abcdef";
 const SITE_SECRET = "north-0123456789abcdef";

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { delimiter, dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { BridgeCommands, command, start } from "../e2e/bridge-command.ts";
 import { startBeam } from "../support/beam.ts";
+import { BridgeCommands, command, start } from "../support/bridge-command.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { eachOtp, type OtpRelease, requireOtp } from "../support/peers.ts";
 

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { root } from "../documentation/pages.ts";
-import { until } from "../e2e/two-clusters.ts";
-import { buildRelease, onMachines, prints } from "../releases/machines.ts";
+import { buildRelease, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
+import { root } from "../support/pages.ts";
+import { until } from "../support/two-clusters.ts";
 import { PAGE, SECRETS, startProduction } from "./scene.ts";
 
 const IEX = "-- iex --name me@127.0.0.1 --remsh {node}";

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { command } from "../e2e/bridge-command.ts";
-import { type Env, fromManual, type Machine, type Machines, prints } from "../releases/machines.ts";
+import { command } from "../support/bridge-command.ts";
+import { type Env, fromManual, type Machine, type Machines, prints } from "../support/machines.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 
 export const PAGE = "docs/attach.md";

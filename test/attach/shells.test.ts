@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { buildRelease, onMachines, prints } from "../releases/machines.ts";
+import { buildRelease, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
 import { eachOtp } from "../support/peers.ts";
 import { startProduction } from "./scene.ts";

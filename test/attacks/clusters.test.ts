@@ -3,7 +3,7 @@ import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
-import { Ends } from "../trunk/two-bridges.ts";
+import { Ends } from "../support/two-bridges.ts";
 import { BRIDGE, ORDERS, TOOLS, until } from "./arena.ts";
 
 /** All use `orders` of `b`, as `orders`; `a` and `c` have each other's. */

@@ -1,8 +1,8 @@
 // A cluster sees the members of those process groups that an entry shows it, and changes none of them.
 import type { Bridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Clusters, member, SOON, size, startScope } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
+import { Clusters, member, SOON, size, startScope } from "../support/group-clusters.ts";
 import { atom, connectRaw, int, list, NIL, type RawPeer, tuple } from "../support/raw-peer.ts";
 import { BRIDGE, until } from "./arena.ts";
 

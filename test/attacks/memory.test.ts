@@ -1,9 +1,9 @@
 // No message and no configuration file ends a bridge that has the heap of the shipped 512 MiB container.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BridgeCommands, type RunningBridge } from "../e2e/bridge-command.ts";
+import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
+import { BRIDGE, Ends, type RealCluster, startCluster } from "../support/two-bridges.ts";
 import { until } from "../support/until.ts";
-import { BRIDGE, Ends, type RealCluster, startCluster } from "../trunk/two-bridges.ts";
 
 const SMALL_HEAP = { NODE_OPTIONS: "--max-old-space-size=256" };
 const ends = new Ends();

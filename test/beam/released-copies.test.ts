@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { write } from "../releases/machines.ts";
 import { compileCommand } from "../support/command.ts";
 import { startEpmd } from "../support/epmd.ts";
+import { write } from "../support/machines.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { requireOtp } from "../support/peers.ts";
 import { root, scratch, shell } from "./tools.ts";

@@ -1,8 +1,8 @@
 // Two Elixir nodes behind one bridge, a pool or two sites, and the things that can go wrong with them.
 
 import { fileURLToPath } from "node:url";
-import { type ElixirNode, ElixirNodes } from "../../packages/client/test/elixir-node.ts";
-import { BridgeCommands, command, type Started, start } from "../e2e/bridge-command.ts";
+import { BridgeCommands, command, type Started, start } from "../support/bridge-command.ts";
+import { type ElixirNode, ElixirNodes } from "../support/elixir-node.ts";
 import { freePort } from "../support/epmd.ts";
 import { until } from "../support/until.ts";
 

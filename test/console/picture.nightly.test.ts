@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
 import { expect, it, onTestFinished } from "vitest";
-import { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
 import { version } from "../../packages/isthmus/src/version.ts";
-import { BridgeCommands } from "../e2e/bridge-command.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
+import { ElixirNodes } from "../support/elixir-node.ts";
 
 const CLUSTERS = { shop: 3, billing: 2, stock: 1 };
 const ROUTES = `routes:

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { command } from "../e2e/bridge-command.ts";
+import { command } from "../support/bridge-command.ts";
 import {
   type Kubernetes,
   kubernetesMissing,

@@ -5,7 +5,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { command } from "../e2e/bridge-command.ts";
+import { command } from "../support/bridge-command.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "../support/until.ts";
 

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, it, vi } from "vitest";
 import { check } from "../../packages/isthmus/src/cli/commands/check.ts";
-import { env, examples } from "./configurations.ts";
-import { pagesIn, root } from "./pages.ts";
+import { env, examples } from "../support/configurations.ts";
+import { pagesIn, root } from "../support/pages.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "isthmus-manual-"));
 afterAll(() => rmSync(folder, { recursive: true }));

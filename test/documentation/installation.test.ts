@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { publishedManifest } from "../../scripts/lib/write-package.mjs";
-import { pagesIn, root } from "./pages.ts";
+import { pagesIn, root } from "../support/pages.ts";
 
 it("no page installs a package of ours from npm, where their names are free", () => {
   const ours =

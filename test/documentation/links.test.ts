@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { pagesIn, root } from "./pages.ts";
+import { pagesIn, root } from "../support/pages.ts";
 
 /** The text of a page without its code. */
 function prose(page: string): string {

@@ -11,7 +11,7 @@ import { publishedPage } from "../../scripts/lib/published-pages.mjs";
 import { findRepository, requireRepository } from "../../scripts/lib/repository.mjs";
 import { publishedManifest } from "../../scripts/lib/write-package.mjs";
 import { writeChart, writeMixPackage } from "../../scripts/lib/write-sources.mjs";
-import { pagesIn, root } from "./pages.ts";
+import { pagesIn, root } from "../support/pages.ts";
 
 const { version } = readManifest(root);
 const HOME = "https://github.com/Example/isthmus";

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
-import { BridgeCommands } from "./bridge-command.ts";
-import { until } from "./two-clusters.ts";
+import { until } from "../support/two-clusters.ts";
 
 const epmds: Epmd[] = [];
 const beams: Beam[] = [];

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { Ends, BRIDGE as FAR_BRIDGE, startTwoBridges } from "../trunk/two-bridges.ts";
+import { Ends, BRIDGE as FAR_BRIDGE, startTwoBridges } from "../support/two-bridges.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 import { arriveAsSent, ORDERS_PROCESS, same } from "./orders-process.ts";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
 
 const MIB = 1024 * 1024;
 const ORDERS = `{orders, ${BRIDGE}}`;

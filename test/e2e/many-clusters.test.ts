@@ -2,7 +2,7 @@ import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
-import { until } from "./two-clusters.ts";
+import { until } from "../support/two-clusters.ts";
 
 const stops: (() => Promise<void>)[] = [];
 afterEach(async () => {

@@ -1,9 +1,9 @@
 // Compares docs/on-your-nodes.md with what a real node sees while a bridge uses every feature, and with the source.
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
-import { root } from "../documentation/pages.ts";
-import { member, startScope } from "../groups/clusters.ts";
-import { BRIDGE, startTwoClusters } from "./two-clusters.ts";
+import { member, startScope } from "../support/group-clusters.ts";
+import { root } from "../support/pages.ts";
+import { BRIDGE, startTwoClusters } from "../support/two-clusters.ts";
 
 const page = readFileSync(`${root}docs/on-your-nodes.md`, "utf8");
 const documented = new Set(Array.from(page.matchAll(/`(\w+:\w+\/\d)`/g), ([, mfa]) => mfa));

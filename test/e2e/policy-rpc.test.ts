@@ -1,6 +1,6 @@
 import type { BridgeOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const RULES: BridgeOptions["policy"] = [
   { action: "deny", rpc: ["lists:seq/3"] },

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const ORDERS = `{orders, ${BRIDGE}}`;
 const ENDS = ["a", "b"] as const;

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { command, start } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
-import { command, start } from "./bridge-command.ts";
-import { until } from "./two-clusters.ts";
+import { until } from "../support/two-clusters.ts";
 
 describe("isthmus run reads its configuration again", () => {
   let folder: string;

@@ -8,7 +8,7 @@ import {
   startCluster,
   startTwoBridges,
   until,
-} from "../trunk/two-bridges.ts";
+} from "../support/two-bridges.ts";
 
 const NODES = ["billing1@127.0.0.1", "billing2@127.0.0.1"];
 const ends = new Ends();

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { eachOtp, type Otp } from "../support/peers.ts";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const ROUTE = { from: "a", to: "b", nodes: ["b1@127.0.0.1", "b2@127.0.0.1"] } as const;
 /** Answers every call with its node's name. */

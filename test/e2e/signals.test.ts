@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 // The same from both sides: cluster "a" calls into "b", and "b" into "a".
 describe.each([

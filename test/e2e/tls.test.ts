@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Certificates, makeCertificates } from "../interop/certificates.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { type Certificates, makeCertificates } from "../support/beam-certificates.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
-import { BridgeCommands } from "./bridge-command.ts";
-import { until } from "./two-clusters.ts";
+import { until } from "../support/two-clusters.ts";
 
 // Nodes with -proto_dist inet_tls on one side, nodes without on the other, and certificates that both ends check.
 const CALL = "gen_server:call({orders, 'bridge@127.0.0.1'}, {add, 1, 2})";

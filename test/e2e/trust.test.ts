@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const B1 = "'b1@127.0.0.1'";
 

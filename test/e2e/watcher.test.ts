@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { eachOtp, type Otp } from "../support/peers.ts";
-import { BRIDGE, startTwoClusters, type TwoClusters, until } from "./two-clusters.ts";
+import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const ROUTE = { from: "a", to: "b", nodes: ["b*"] } as const;
 const numbered = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);

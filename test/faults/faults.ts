@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { until } from "../e2e/two-clusters.ts";
+import { until } from "../support/two-clusters.ts";
 import { type Member, TICK_SECONDS } from "./member.ts";
 import type { Sides } from "./sides.ts";
 import { cut, cutFor, mend } from "./wire.ts";

@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../e2e/two-clusters.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
+import { until } from "../support/two-clusters.ts";
 import { Checker, sumOf, type Wrong } from "./checker.ts";
 
 /** Seconds without a sign of life after which a node or the bridge counts as lost, everywhere. */

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { until } from "../e2e/two-clusters.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
+import { until } from "../support/two-clusters.ts";
 
 const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
 

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { until } from "../e2e/two-clusters.ts";
 import { type Network, type NetworkHost, startNetwork } from "../support/network-namespaces.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
+import { until } from "../support/two-clusters.ts";
 import { type Report, sumOf, type Wrong } from "./checker.ts";
 import { Member } from "./member.ts";
 import { BridgeProgram, type Program } from "./program.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import { until } from "../e2e/two-clusters.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
+import { until } from "../support/two-clusters.ts";
 import {
   ALL_MEMBERS,
   endedBridge,

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../e2e/two-clusters.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OtpRelease } from "../support/peers.ts";
+import { until } from "../support/two-clusters.ts";
 import { isMesh, Member } from "./mesh.ts";
 
 const TICK_SECONDS = 4;

@@ -2,8 +2,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
-import { until } from "../e2e/two-clusters.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
+import { until } from "../support/two-clusters.ts";
 
 /** Where a service really listens. */
 export interface Place {

@@ -7,9 +7,9 @@ import {
   RunInstancesCommand,
   TerminateInstancesCommand,
 } from "@aws-sdk/client-ec2";
-import { Certificates } from "../../packages/dist-handshake/test/support/certificates.ts";
 import { ApiServer } from "../../packages/strategies/test/kubernetes/api-server.ts";
 import { slice } from "../../packages/strategies/test/kubernetes/objects.ts";
+import { Certificates } from "../support/certificates.ts";
 import { startConsul } from "../support/consul.ts";
 import { type Knot, startKnot, type ZoneChange } from "../support/knot.ts";
 import { startMoto } from "../support/moto.ts";

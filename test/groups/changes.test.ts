@@ -1,7 +1,7 @@
 import type { GroupOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
+import { Clusters, member, others, SOON, size, startScope } from "../support/group-clusters.ts";
 import type { OtpRelease } from "../support/peers.ts";
-import { Clusters, member, others, SOON, size, startScope } from "./clusters.ts";
 
 const ORDERS: GroupOptions = { from: "a", to: "b", groups: ["orders"] };
 

@@ -1,9 +1,9 @@
 // The keys for Phoenix.PubSub through the YAML file and the command, with real nodes.
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { BridgeCommands } from "../e2e/bridge-command.ts";
 import type { Beam } from "../support/beam.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
-import { Clusters } from "./clusters.ts";
+import { Clusters } from "../support/group-clusters.ts";
 
 let clusters: Clusters;
 let commands: BridgeCommands;

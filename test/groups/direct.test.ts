@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
-import { broadcast, got, member, SOON, size, startScope } from "./clusters.ts";
+import { broadcast, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
 
 const [A1, B1] = ["a1@127.0.0.1", "b1@127.0.0.1"];
 

@@ -2,7 +2,7 @@ import type { Bridge, PolicyRule } from "@isthmus/bridge";
 import { atom } from "@isthmus/etf";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { broadcast, Clusters, got, member, SOON, size, startScope } from "./clusters.ts";
+import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
 import { countSends } from "./count-sends.ts";
 
 const ROOM = { from: "a", to: "b", groups: ["room"], mode: "fan_out" } as const;

@@ -1,8 +1,17 @@
 import type { Bridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
+import {
+  broadcast,
+  Clusters,
+  got,
+  member,
+  others,
+  SOON,
+  size,
+  startScope,
+} from "../support/group-clusters.ts";
 import { eachOtp } from "../support/peers.ts";
-import { broadcast, Clusters, got, member, others, SOON, size, startScope } from "./clusters.ts";
 
 const GROUPS = [{ from: "a", to: "b", groups: ["orders", "{room,*}", "<<*>>"] }] as const;
 

@@ -3,10 +3,10 @@ import { fileURLToPath } from "node:url";
 import { type Bridge, phoenixPubSub, type TrunkOptions } from "@isthmus/bridge";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
-import { formed } from "../pool/scene.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
-import { Clusters, SOON } from "./clusters.ts";
+import { Clusters, SOON } from "../support/group-clusters.ts";
+import { formed } from "../support/pool-scene.ts";
 
 const PUBSUB = "'Elixir.Shop.PubSub'";
 const TRACKER = "'Elixir.Acted.Tracker'";

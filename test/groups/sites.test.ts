@@ -2,9 +2,9 @@ import type { Bridge, GroupOptions, TrunkOptions } from "@isthmus/bridge";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import type { Beam } from "../support/beam.ts";
+import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
 import { freePort } from "../support/epmd.ts";
-import { type CuttingProxy, startCuttingProxy } from "../trunk/cutting-proxy.ts";
-import { broadcast, Clusters, got, member, SOON, size, startScope } from "./clusters.ts";
+import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
 import { countSends } from "./count-sends.ts";
 
 const SECRET = "a secret that all the sites have";

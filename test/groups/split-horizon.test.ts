@@ -1,7 +1,7 @@
 import type { Bridge, GroupOptions } from "@isthmus/bridge";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { broadcast, Clusters, got, member, SOON, size, startScope } from "./clusters.ts";
+import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
 
 describe.each(["members", "fan_out"] as const)("bridges that meet, in mode %s", (mode) => {
   const between = (...ids: readonly string[]): GroupOptions[] =>

@@ -5,11 +5,11 @@ import { fileURLToPath } from "node:url";
 import { type Bridge, type GroupOptions, phoenixPubSub, type TrunkOptions } from "@isthmus/bridge";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
-import { BridgeCommands } from "../e2e/bridge-command.ts";
 import type { Beam } from "../support/beam.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
+import { startCuttingProxy } from "../support/cutting-proxy.ts";
 import { freePort } from "../support/epmd.ts";
-import { startCuttingProxy } from "../trunk/cutting-proxy.ts";
-import { Clusters, SOON } from "./clusters.ts";
+import { Clusters, SOON } from "../support/group-clusters.ts";
 
 const NAME = "'Elixir.Shop.PubSub'";
 const WORKER = "'Elixir.Shop.PubSub.Adapter'";

@@ -2,8 +2,8 @@ import { type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import { lookupPort, type Registration, register, staticResolver } from "@isthmus/epmd-client";
 import { type Atom, atom } from "@isthmus/etf";
 import type { Beam } from "../support/beam.ts";
+import type { Certificates } from "../support/beam-certificates.ts";
 import type { Epmd } from "../support/epmd.ts";
-import type { Certificates } from "./certificates.ts";
 import { type Conversation, type Recorder, startRecorder } from "./recorder.ts";
 
 /** Who makes the connections of a cell; the other end has no way to. */

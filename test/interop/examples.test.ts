@@ -1,10 +1,10 @@
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { type Certificates, makeCertificates } from "../support/beam-certificates.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "./cell.ts";
-import { type Certificates, makeCertificates } from "./certificates.ts";
 
 // The examples as a user runs them: with the built packages, each a process of its own.
 const folder = fileURLToPath(new URL("../../examples/node/", import.meta.url));

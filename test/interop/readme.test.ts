@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { command } from "../e2e/bridge-command.ts";
-import { until } from "../e2e/two-clusters.ts";
+import { command } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
+import { until } from "../support/two-clusters.ts";
 
 // The first steps as a newcomer follows them: the files of a section, its commands, and what they print.
 const root = fileURLToPath(new URL("../..", import.meta.url));

@@ -2,11 +2,11 @@ import { type Bridge, startBridge } from "@isthmus/bridge";
 import { staticResolver } from "@isthmus/epmd-client";
 import type { Logger } from "@isthmus/wire";
 import { afterEach, expect, it } from "vitest";
-import { startTwoClusters, until } from "../e2e/two-clusters.ts";
 import { canListenOn } from "../support/addresses.ts";
 import { startBeam } from "../support/beam.ts";
 import { freePort, startEpmd } from "../support/epmd.ts";
 import { connectRaw } from "../support/raw-peer.ts";
+import { startTwoClusters, until } from "../support/two-clusters.ts";
 
 const hasMoreLoopback = await canListenOn("127.0.0.3");
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { OwnedProcess } from "../support/owned-process.ts";
-import { path } from "./scene.ts";
+import { path } from "../support/pool-scene.ts";
 
 it("examples/pool replaces three bridge processes without a failed call", { timeout: 240_000 }, async () => {
   const demo = await OwnedProcess.start("the demo", process.execPath, [path("examples/pool/demo.mjs")], {});

@@ -1,9 +1,19 @@
 // The rollout check and the list, for bridges that differ in the nodes and PubSubs that they reach.
 import { type Bridge, type BridgeOptions, phoenixPubSub } from "@isthmus/bridge";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { Clusters, member, SOON, startScope } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
-import { cut, eventually, formed, heal, listed, names, poolNode, stop, unready } from "./scene.ts";
+import { Clusters, member, SOON, startScope } from "../support/group-clusters.ts";
+import {
+  cut,
+  eventually,
+  formed,
+  heal,
+  listed,
+  names,
+  poolNode,
+  stop,
+  unready,
+} from "../support/pool-scene.ts";
 
 const ORDERS = { from: "shop", to: "billing", name: "orders", nodes: ["billing*"] };
 const SCOPE = "'Elixir.Phoenix.PubSub'";

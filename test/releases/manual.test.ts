@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
-import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } from "./machines.ts";
 
 const PRODUCTION = "docs/production.md";
 const NODES = "docs/compatibility.md";

@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { expect } from "vitest";
-import type { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
 import { WEB_COOKIE, Web } from "../strict/web.ts";
+import type { ElixirNodes } from "../support/elixir-node.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 
 export { SHOP } from "../strict/web.ts";

@@ -2,8 +2,8 @@
 import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Clusters } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
+import { Clusters } from "../support/group-clusters.ts";
 import { until } from "../support/until.ts";
 
 const BRIDGE = "'bridge@127.0.0.1'";

@@ -1,7 +1,7 @@
 // A Node.js program with a cookie of its own, behind the strict bridge of docs/web-servers.md.
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import { start } from "../e2e/bridge-command.ts";
+import { start } from "../support/bridge-command.ts";
 import { FILE, PAGE, WEB_COOKIE, Web } from "./web.ts";
 
 const BRIDGE = "to_shop@127.0.0.1";

@@ -3,10 +3,10 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { BridgeCommands, command } from "../e2e/bridge-command.ts";
-import { Clusters } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
+import { BridgeCommands, command } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
+import { Clusters } from "../support/group-clusters.ts";
 
 const BRIDGE = "'bridge@127.0.0.1'";
 const ORDERS = `{orders, ${BRIDGE}}`;

@@ -5,10 +5,10 @@ import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { BridgeCommands } from "../e2e/bridge-command.ts";
-import { Clusters } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
+import { BridgeCommands } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
+import { Clusters } from "../support/group-clusters.ts";
 import { isNightly } from "../support/nightly.ts";
 import { eachOtp, type Otp } from "../support/peers.ts";
 

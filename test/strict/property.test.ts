@@ -4,7 +4,7 @@ import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";
 import { RandomTerms } from "../fuzz/terms.ts";
-import { Clusters } from "../groups/clusters.ts";
+import { Clusters } from "../support/group-clusters.ts";
 import {
   atom,
   binary,

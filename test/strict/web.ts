@@ -1,8 +1,8 @@
 // The bridge of docs/web-servers.md, started with the command, and the Elixir node behind it.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
-import { BridgeCommands, type RunningBridge } from "../e2e/bridge-command.ts";
+import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
+import { ElixirNodes } from "../support/elixir-node.ts";
 import { until } from "../support/until.ts";
 
 export const SHOP = "shop1@127.0.0.1";

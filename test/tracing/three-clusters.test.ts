@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { freePort } from "../support/epmd.ts";
-import { SECRET } from "../trunk/sites.ts";
-import { BRIDGE, Ends, joined, type RealCluster, startCluster, until } from "../trunk/two-bridges.ts";
+import { SECRET } from "../support/sites.ts";
+import { BRIDGE, Ends, joined, type RealCluster, startCluster, until } from "../support/two-bridges.ts";
 
 const CALLS = Number(process.env["ISTHMUS_TRACED_CALLS"] ?? 4000);
 const CALLERS = 16;

@@ -2,7 +2,7 @@
 import { startBridge } from "@isthmus/bridge";
 import { afterAll, expect, it } from "vitest";
 import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
-import { Ends, startCluster, until } from "../trunk/two-bridges.ts";
+import { Ends, startCluster, until } from "../support/two-bridges.ts";
 
 const ends = new Ends();
 afterAll(() => ends.run());

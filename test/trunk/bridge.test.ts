@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { BRIDGE, Ends, startTwoBridges, type TwoBridges, until } from "./two-bridges.ts";
+import { BRIDGE, Ends, startTwoBridges, type TwoBridges, until } from "../support/two-bridges.ts";
 
 const ORDERS = `{orders, ${BRIDGE}}`;
 

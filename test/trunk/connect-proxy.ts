@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, connect, type Socket } from "node:net";
-import type { SiteCertificate } from "./certificates.ts";
+import type { SiteCertificate } from "../support/trunk-certificates.ts";
 
 /** An HTTP proxy on loopback that knows CONNECT only. */
 export interface ConnectProxy {

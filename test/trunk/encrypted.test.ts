@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { freePort } from "../support/epmd.ts";
-import { makeCertificates, type SiteCertificate } from "./certificates.ts";
+import type { South } from "../support/sites.ts";
+import { ending, startNorth, startSouth } from "../support/sites.ts";
+import { makeCertificates, type SiteCertificate } from "../support/trunk-certificates.ts";
 import { startConnectProxy } from "./connect-proxy.ts";
-import type { South } from "./sites.ts";
-import { ending, startNorth, startSouth } from "./sites.ts";
 
 const [host, north, south, west, expired] = makeCertificates(
   ...["127.0.0.1", "north", "south", "west", "expired"],

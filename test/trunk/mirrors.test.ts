@@ -1,7 +1,7 @@
 import { lookupPort, register } from "@isthmus/epmd-client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { until } from "../e2e/two-clusters.ts";
-import { Ends, startTwoBridges, type TwoBridges } from "./two-bridges.ts";
+import { Ends, startTwoBridges, type TwoBridges } from "../support/two-bridges.ts";
+import { until } from "../support/two-clusters.ts";
 
 const BILLING1 = "'billing1@127.0.0.1'";
 

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { Lease } from "../../packages/isthmus/src/lease/lease.ts";
-import { type CuttingProxy, startCuttingProxy } from "./cutting-proxy.ts";
-import { ending } from "./sites.ts";
+import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
+import { ending } from "../support/sites.ts";
 
 /** Two that want one lease, each by a way of its own to the service; and a watch that two never hold it. */
 export class Rivals {

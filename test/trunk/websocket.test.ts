@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { get } from "node:http";
 import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
-import { startCuttingProxy } from "./cutting-proxy.ts";
-import { Ledger } from "./ledger.ts";
-import { ending, SECRET, startNorth, startSouth, WebSocket } from "./sites.ts";
+import { startCuttingProxy } from "../support/cutting-proxy.ts";
+import { Ledger } from "../support/ledger.ts";
+import { ending, SECRET, startNorth, startSouth, WebSocket } from "../support/sites.ts";
 
 /** Writes records, as far as the stream takes them, until it is stopped: those of a turn together, like a bridge. */
 async function feed(ledger: Ledger, going: () => boolean, size: () => number): Promise<void> {

@@ -1,9 +1,9 @@
 import { fileURLToPath } from "node:url";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { terms } from "../../etf/test/support/arbitraries.ts";
 import type { Client } from "../src/index.ts";
-import { ElixirNodes } from "./elixir-node.ts";
 
 const SHOP = "shop1@127.0.0.1";
 let nodes: ElixirNodes;

@@ -2,9 +2,9 @@ import { fileURLToPath } from "node:url";
 import { inspectTerm } from "@isthmus/etf";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { terms } from "../../etf/test/support/arbitraries.ts";
 import { atom, type Client, charlist, float, keyword, ok, stringKeys, struct, tuple } from "../src/index.ts";
-import { ElixirNodes } from "./elixir-node.ts";
 
 const SHOP = "shop1@127.0.0.1";
 const script = fileURLToPath(new URL("elixir/shop.exs", import.meta.url));

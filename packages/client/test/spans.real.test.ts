@@ -8,8 +8,8 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { atom, type Client, toTerm, tuple } from "../src/index.ts";
-import { ElixirNodes } from "./elixir-node.ts";
 
 const exporter = new InMemorySpanExporter();
 const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer(

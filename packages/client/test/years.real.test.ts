@@ -1,8 +1,8 @@
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
+import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { atom, type ClientEvents, type Gap, isTemporary } from "../src/index.ts";
-import { ElixirNodes } from "./elixir-node.ts";
 
 const SHOP = "shop1@127.0.0.1";
 const script = fileURLToPath(new URL("elixir/shop.exs", import.meta.url));

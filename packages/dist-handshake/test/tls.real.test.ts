@@ -1,7 +1,7 @@
 import { connectTls, runInitiator, type TlsSide } from "@isthmus/dist-handshake";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { type Certificate, Certificates } from "../../../test/support/certificates.ts";
 import { Beam, Epmd, installedOtps, tcp } from "./support/beam.ts";
-import { type Certificate, Certificates } from "./support/certificates.ts";
 import { hidden, OurNode } from "./support/our-node.ts";
 
 const COOKIE = "monster";

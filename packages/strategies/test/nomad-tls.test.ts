@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nomad } from "@isthmus/strategies/nomad";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { makeCertificates } from "../../../test/trunk/certificates.ts";
+import { makeCertificates } from "../../../test/support/trunk-certificates.ts";
 import { runStrategy } from "./support/run-strategy.ts";
 
 // An agent as Nomad's guide to TLS sets it up: a private CA, a certificate for its role, and client certificates.

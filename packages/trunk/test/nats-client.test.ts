@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { makeCertificates, type SiteCertificate } from "../../../test/trunk/certificates.ts";
+import { makeCertificates, type SiteCertificate } from "../../../test/support/trunk-certificates.ts";
 import { connectNats } from "../src/nats-client.ts";
 import { natsTarget } from "../src/nats-target.ts";
 import { webSocket } from "../src/ws-client.ts";

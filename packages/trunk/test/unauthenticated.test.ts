@@ -3,8 +3,8 @@ import { get } from "node:http";
 import { get as getOverTls } from "node:https";
 import { connect, type Socket } from "node:net";
 import { expect, it } from "vitest";
-import { makeCertificates } from "../../../test/trunk/certificates.ts";
-import { ending, startNorth, startSouth, WebSocket } from "../../../test/trunk/sites.ts";
+import { ending, startNorth, startSouth, WebSocket } from "../../../test/support/sites.ts";
+import { makeCertificates } from "../../../test/support/trunk-certificates.ts";
 
 it.each(["ws", "wss"])("idle connections block neither sites nor health checks (%s)", async (scheme) => {
   const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { expect, it, vi } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
-import { ending } from "../../../test/trunk/sites.ts";
+import { ending } from "../../../test/support/sites.ts";
 import { MAX_MESSAGE_BYTES } from "../src/protocol.ts";
 import { WebSocketWire } from "../src/ws-wire.ts";
 

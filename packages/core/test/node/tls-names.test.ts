@@ -1,6 +1,6 @@
 import { startNode } from "@isthmus/core";
 import { afterAll, expect, it } from "vitest";
-import { Certificates } from "../../../dist-handshake/test/support/certificates.ts";
+import { Certificates } from "../../../../test/support/certificates.ts";
 
 const made = new Certificates();
 afterAll(() => made.remove());

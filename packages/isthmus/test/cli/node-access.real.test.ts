@@ -1,8 +1,8 @@
 // `ping`, `call` and `init` against nodes that run without epmd, or with TLS.
 import { expect, it, onTestFinished } from "vitest";
 import { startBeam } from "../../../../test/support/beam.ts";
+import { Certificates } from "../../../../test/support/certificates.ts";
 import { freePort, startEpmd } from "../../../../test/support/epmd.ts";
-import { Certificates } from "../../../dist-handshake/test/support/certificates.ts";
 import { isthmus } from "./support/isthmus.ts";
 
 const NODE = "shop1@127.0.0.1";

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { type Certificates, makeCertificates } from "../../../../test/interop/certificates.ts";
+import { type Certificates, makeCertificates } from "../../../../test/support/beam-certificates.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, parseConfig } from "../../src/config/config.ts";
 import { ownCluster, refusalOf } from "./support.ts";

@@ -20,7 +20,7 @@ export const AT_ONCE: Fate = { there: 0, back: 0, lost: "not" };
 
 /**
  * An in-memory Kubernetes API for one Lease, driven by a fake clock. It answers like the real API that
- * test/trunk/lease-kubernetes.test.ts runs against.
+ * test/trunk/lease-kubernetes.nightly.test.ts runs against.
  */
 export class LeaseApi {
   lease: Lease | undefined;

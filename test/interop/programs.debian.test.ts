@@ -1,0 +1,136 @@
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { inspect } from "node:util";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import type { HiddenNode } from "../../packages/core/src/index.ts";
+import { type Consul, startConsul } from "../support/consul.ts";
+import { ElixirNodes } from "../support/elixir-node.ts";
+import { freePort } from "../support/epmd.ts";
+import { type Nats, startNats } from "../support/nats.ts";
+
+/** Nodes of programs that do not close them. */
+const started = vi.hoisted((): HiddenNode[] => []);
+vi.mock("@isthmus/core", async (original) => {
+  const core = await original<typeof import("../../packages/core/src/index.ts")>();
+  const startNode: typeof core.startNode = async (options) => {
+    const node = await core.startNode(options);
+    started.push(node);
+    return node;
+  };
+  return { ...core, startNode };
+});
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/** A page whose programs run here, one after the other. */
+interface Scene {
+  /** What the page leaves to its reader. */
+  readonly before?: string;
+  /** Other texts for what is not here. */
+  readonly instead?: () => Promise<Record<string, string>>;
+  /** What the programs print. */
+  readonly printed?: readonly string[];
+}
+
+const example = async () => ({ "isthmus.yaml": `${root}examples/groups/isthmus.yaml` });
+
+const SCENES: Readonly<Record<string, Scene>> = {
+  "docs/javascript-node.md": { printed: ['{hello, <<"all">>}'] },
+  "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
+  "packages/isthmus/README.md": { instead: example },
+  "docs/high-availability.md": {
+    before: `const [url, token, stop] = [process.env.CONSUL_URL, process.env.CONSUL_TOKEN, () => undefined];
+const start = () => console.log("started");`,
+    instead: async () => ({
+      "token })": "token, ttlMs: 1000 })",
+      "start();": "start();\nawait lease.release();",
+    }),
+    printed: ["started"],
+  },
+  "packages/isthmus/docs/types.md": { instead: async () => ({ "process.env.SHOP_COOKIE": '"biscuit"' }) },
+  "packages/trunk/README.md": {
+    before: `const [secret, token] = ["sixteen bytes or more", "t"];`,
+    instead: async () => ({
+      "8443": String(await freePort()),
+      "wss://south.example": "ws://127.0.0.1",
+      ", tls: { cert, key }": "",
+      '"nats://nats.example:4222"': "process.env.NATS_URL",
+      "viaNats, onSession": 'viaNats, onSession: () => console.log("over NATS")',
+    }),
+    printed: ["hello", "over NATS"],
+  },
+  "packages/wire/README.md": { printed: ["NODE_NAME_INVALID"] },
+};
+
+/** Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance. */
+const ELSEWHERE =
+  /^README|^docs\/(discovery|install|runtimes|web-servers)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+
+let nodes: ElixirNodes;
+let consul: Consul;
+let nats: Nats;
+beforeAll(async () => {
+  nodes = await ElixirNodes.start();
+  await nodes.node("shop1@127.0.0.1", `${root}packages/client/test/elixir/shop.exs`);
+  [consul, nats] = await Promise.all([startConsul(), startNats({ token: "t" })]);
+  vi.stubEnv("ERL_EPMD_PORT", String(nodes.epmd.port));
+  vi.stubEnv("CONSUL_URL", consul.url);
+  vi.stubEnv("CONSUL_TOKEN", consul.token);
+  vi.stubEnv("NATS_URL", nats.url);
+  vi.stubEnv("SHOP_COOKIE", "a");
+  vi.stubEnv("BILLING_COOKIE", "b");
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await consul?.stop();
+  await nats?.stop();
+  await nodes?.stop();
+});
+
+const programsOf = (page: string): string[] =>
+  Array.from(readFileSync(root + page, "utf8").matchAll(/```[jt]s\n([\s\S]*?)```/g), ([, text]) => text!);
+
+/** The programs of a page as one: each sees the names of those before it. */
+function joined(programs: readonly string[]): string {
+  const scopes = programs.map((program) =>
+    program
+      .replaceAll(/^import type .*\n/gm, "")
+      .replaceAll(/^import (\{.*\}) from (".*");$/gm, (_, names: string, from: string) => {
+        return `const ${names.replaceAll(/,? type \w+/g, "").replaceAll(" as ", ": ")} = await import(${from});`;
+      })
+      // such a loop ends when its node is closed
+      .replaceAll(/^for await .*;$/gm, "void (async () => { $& })();"),
+  );
+  return `${scopes.join("{\n")}${"}".repeat(scopes.length - 1)}\nexport {};\n`;
+}
+
+it.each(Object.entries(SCENES))("the programs of %s run", async (page, { before, instead, printed = [] }) => {
+  let text = joined([before ?? "", ...programsOf(page)]);
+  for (const [written, here] of Object.entries((await instead?.()) ?? {}))
+    text = text.replaceAll(written, here);
+  text = text.replaceAll(/10\.0\.0\.\d+/g, "127.0.0.1").replaceAll('cookie: "secret"', 'cookie: "biscuit"');
+  const file = `${root}test/interop/${page.replaceAll(/\W/g, "-")}-${process.pid}.ts`;
+  const log = vi.spyOn(console, "log").mockImplementation(() => undefined);
+  writeFileSync(file, text);
+  try {
+    await import(/* @vite-ignore */ file);
+    const lines = () => log.mock.calls.map((values) => values.map((one) => inspect(one)).join(" "));
+    for (const line of printed) await expect.poll(lines).toContainEqual(expect.stringContaining(line));
+  } finally {
+    rmSync(file);
+    log.mockRestore();
+    for (const node of started.splice(0)) await node.close();
+  }
+});
+
+it("every page with programs is tested", () => {
+  const packages = readdirSync(`${root}packages`).flatMap((name) => [
+    `packages/${name}/`,
+    `packages/${name}/docs/`,
+  ]);
+  const pages = ["", "docs/", ...packages]
+    .filter((folder) => existsSync(root + folder))
+    .flatMap((folder) => readdirSync(root + folder).map((name) => folder + name))
+    .filter((page) => page.endsWith(".md") && programsOf(page).length > 0);
+  expect(pages.filter((page) => !(page in SCENES) && !ELSEWHERE.test(page))).toEqual([]);
+});
