@@ -111,6 +111,14 @@ it("a client's groups for every pool size are not reported as a larger pool", as
   expect(text).not.toContain("poolSizes");
 });
 
+it("a broadcast to a misspelled PubSub names the missing entry", async () => {
+  await web.bridge();
+  await using shop = await connect();
+  await expect(shop.broadcast("MyApp.Pubsub", "visits:home", 1)).rejects.toThrow(
+    "does not forward MyApp.Pubsub from this cluster",
+  );
+});
+
 it("errors say what the bridge does not forward", async () => {
   await oldBridge();
   await using shop = await connect();

@@ -152,6 +152,11 @@ const files = [
   ["run", WEB],
 ] as const;
 
+it("refuses an admin socket whose path is too long", async () => {
+  expect(await isTaken("run", `${POOL}admin: { socket: /${"a".repeat(100)} }`)).toBe(true);
+  expect(await isTaken("run", `${POOL}admin: { socket: /${"a".repeat(110)} }`)).toBe(false);
+});
+
 describe("a complete file", () => {
   it.each([
     ...LEASES.map((lease) => ["run", complete(lease)] as const),
