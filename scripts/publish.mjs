@@ -2,14 +2,17 @@
 // are passed on to `npm publish`. npm refuses to publish a version twice, so packages that are already there are skipped. That lets the
 // workflow run again after a failure.
 import { join } from "node:path";
-import { readManifest } from "./lib/manifest.mjs";
+import { readManifest, withDependencies } from "./lib/manifest.mjs";
 import { tarballName } from "./lib/pack.mjs";
 import { isPublished } from "./lib/registry.mjs";
 import { packageFolders, root } from "./lib/root.mjs";
 import { main, run, StepFailed } from "./lib/run.mjs";
 
 await main(async () => {
-  for (const { name, version } of packageFolders().map(readManifest)) {
+  // Dependencies go first, so that whatever has been published before a failure can be installed.
+  const manifests = packageFolders().map(readManifest);
+  manifests.sort((one, other) => withDependencies(one.name).length - withDependencies(other.name).length);
+  for (const { name, version } of manifests) {
     if (await isPublished(name, version)) {
       console.log(`${name}@${version} is already published.`);
       continue;

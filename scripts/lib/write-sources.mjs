@@ -15,6 +15,8 @@ export function writeChart(folder) {
   replaceIn(join(folder, "values.yaml"), "  repository: isthmus\n", `  repository: ${image}\n`);
   replaceIn(join(folder, "Chart.yaml"), "\nversion:", `\nhome: ${url}\nsources: ["${url}"]\nversion:`);
   replaceIn(join(folder, "README.md"), " deploy/helm ", ` ${chart} `);
+  for (const sample of ["one-bridge", "pool"])
+    replaceIn(join(folder, "README.md"), `config=deploy/kubernetes/${sample}/`, "config=");
   rewritePages(folder, "deploy/helm", repository);
 }
 

@@ -57,8 +57,9 @@ it("claims the names and publishes every package once, also when it is run again
   const publish = () => node("scripts/publish.mjs", "--provenance=false");
   refused = "@isthmus/core";
   await expect(publish()).rejects.toThrow("@isthmus/core was not published");
+  expect(Object.keys(published.get("@isthmus/bridge")!.versions)).toEqual(["0.0.0"]);
   refused = "";
-  expect((await publish()).stdout).toMatch(/@isthmus\/bridge@\S+ is already published/);
+  expect((await publish()).stdout).toMatch(/@isthmus\/wire@\S+ is already published/);
   expect([...published.keys()]).toEqual(packageFolders().map((one) => readManifest(one).name));
   for (const { versions } of published.values())
     expect(Object.keys(versions)).toEqual(["0.0.0", readManifest(root).version]);
