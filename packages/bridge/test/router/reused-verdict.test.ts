@@ -7,12 +7,18 @@ import { BRIDGE, ROUTE, startTwoClusters } from "./two-clusters.ts";
 
 const BETWEEN = { from: "shop", to: "billing" };
 const SCOPE = { scope: "Elixir.Phoenix.PubSub" };
-const BROADCAST = parseTerm(`{forward_to_local, <<"a">>, #{'__struct__' => 'Elixir.Order'}, 'Elixir.Phoenix.PubSub'}`);
-const entry = (name: string, structs: string[] = []) => phoenixPubSub({ ...BETWEEN, name, topics: ["a"], structs });
+const BROADCAST = parseTerm(
+  `{forward_to_local, <<"a">>, #{'__struct__' => 'Elixir.Order'}, 'Elixir.Phoenix.PubSub'}`,
+);
+const entry = (name: string, structs: string[] = []) =>
+  phoenixPubSub({ ...BETWEEN, name, topics: ["a"], structs });
 
 it("the verdict for one PubSub's worker does not apply to the next member of the same group", async () => {
   const team = { ...BETWEEN, groups: ["team"], mode: "fan_out", named: true, operations: ["info"] };
-  await using two = await startTwoClusters({ boundary: "strict", groups: [entry("Open", ["Order"]), entry("Closed"), team] });
+  await using two = await startTwoClusters({
+    boundary: "strict",
+    groups: [entry("Open", ["Order"]), entry("Closed"), team],
+  });
   const [workers, teams] = [startPg(two.billing1, SCOPE), startPg(two.billing1)];
   const got: string[] = [];
   const join = (name: string) => {
@@ -21,7 +27,9 @@ it("the verdict for one PubSub's worker does not apply to the next member of the
     teams.join(atom("team"), process);
   };
   for (const name of ["Open", "Unlisted", "Closed"]) join(name);
-  await expect.poll(() => two.clusters.bridge.status().groups.map(({ members }) => members)).toEqual([1, 1, 3]);
+  await expect
+    .poll(() => two.clusters.bridge.status().groups.map(({ members }) => members))
+    .toEqual([1, 1, 3]);
   two.shop1.spawn().send({ name: "team", node: BRIDGE }, BROADCAST);
   await two.settled();
   expect([got, two.clusters.bridge.status().denied]).toEqual([["Open"], 2]);
@@ -32,7 +40,10 @@ it("the verdict does not apply to a copy that waits until after a reload", async
   const got: Term[] = [];
   const billing2 = two.clusters.node("billing2");
   for (const node of [two.billing1, billing2])
-    startPg(node, SCOPE).join(atom("Elixir.Open.Adapter"), node.spawn({ onMessage: () => void got.push(node.name) }));
+    startPg(node, SCOPE).join(
+      atom("Elixir.Open.Adapter"),
+      node.spawn({ onMessage: () => void got.push(node.name) }),
+    );
   const { bridge } = two.clusters;
   await expect.poll(() => bridge.status().groups[0].members).toBe(2);
   // The copy for billing2 waits for the bridge's question about that node's own processes.

@@ -80,7 +80,9 @@ describe("the entry of a PubSub", () => {
       [],
     );
     expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: Shop.*")).toEqual([]);
-    expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: "*"')).toEqual(["all_dispatchers"]);
+    expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: "*"')).toEqual([
+      "all_dispatchers",
+    ]);
     expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: any")).toEqual(["misread"]);
   });
 
