@@ -366,7 +366,7 @@ describe("a policy", () => {
     await near(`gen_server:call(${ORDERS}, {add, 1, 2})`);
     // the worker exits with a fun as its reason
     await clusters.b.eval(
-      "[P ! {stop, {bad, fun() -> ok end}} || P <- processes(), {current_function, {isthmus_orders, worker, 0}} <- [process_info(P, current_function)]], ok",
+      "[P ! {stop, {custom, fun() -> ok end}} || P <- processes(), {current_function, {isthmus_orders, worker, 0}} <- [process_info(P, current_function)]], ok",
     );
     expect(await near("receive {'DOWN', R, process, W, Why} -> Why after 5000 -> nothing end")).toBe(
       "refused",

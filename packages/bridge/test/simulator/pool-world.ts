@@ -120,9 +120,13 @@ export class PoolWorld extends World {
       (this.otp.get(beam).scopes.pg.members(GROUP).length > 0 || this.members().length === 0);
     // A bridge whose connections were cut several times stays off the list for up to 30 s.
     const end = now + 50_000;
+    // If a server moves to a worse priority while a bridge starts, that bridge's hold lasts for ten minutes.
+    const isHeld = ({ bridge }: Replica): boolean =>
+      bridge.status().pool.clusters.some(({ unready }) => unready?.includes("only at priority"));
     while (!(this.#callers().every(isListed) && this.replicas.every(isReady))) {
-      if (now > end) throw new Error("The pool did not become ready.");
-      await runFor(25);
+      if (now > end && (now > end + 600_000 || !this.replicas.some(isHeld)))
+        throw new Error("The pool did not become ready.");
+      await runFor(now > end ? 5000 : 25);
     }
   }
 
