@@ -172,7 +172,7 @@ const TOKENS: Readonly<Record<string, (me: Buffer) => Buffer>> = {
 
 eachArena(KINDS, (arena) => {
   const connect = async () => {
-    const peer = await arena().raw();
+    const peer = await arena().raw({ declinesLookup: true });
     const { answer, from } = await call(peer, tuple(atom("whereis"), atom("sink")));
     // a pid: its node's name, twelve bytes of numbers, the last four its creation
     const node = from.toString("latin1", 3, from.length - 12);
@@ -245,7 +245,7 @@ eachArena(
   },
   (arena, { policy }) => {
     it.each(Object.entries(TOKENS))("that are wrong stop no node: %s", async (_name, make) => {
-      const peer = await arena().raw();
+      const peer = await arena().raw({ declinesLookup: true });
       const me = peer.pid(1);
       const { answer: sink } = await call(peer, tuple(atom("whereis"), atom("sink")));
       await deliver(arena(), peer, tuple(int(16), me, atom(""), atom("sink")), atom("look"), make(me));

@@ -117,7 +117,7 @@ eachArena(KINDS, (arena) => {
     let connected = 0;
     for (const [n, one] of flags.entries()) {
       const peer = await arena()
-        .raw({ flags: one, creation: n < 4 ? n : 2 ** 32 - n })
+        .raw({ flags: one, creation: n < 4 ? n : 2 ** 32 - n, declinesLookup: true })
         .catch(() => undefined);
       if (peer === undefined) continue;
       connected++;

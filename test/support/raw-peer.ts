@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { initiate } from "../../packages/isthmus/src/conform/handshake.ts";
-import { pid, u16 } from "../../packages/isthmus/src/conform/terms.ts";
+import { atom, int, pid, tuple, u16 } from "../../packages/isthmus/src/conform/terms.ts";
 import { Wire } from "../../packages/isthmus/src/conform/wire.ts";
 
 export * from "../../packages/isthmus/src/conform/terms.ts";
@@ -28,6 +28,8 @@ export interface RawPeerOptions {
   readonly creation?: number;
   /** @default PASS_THROUGH */
   readonly flags?: bigint;
+  /** Like some foreign nodes, the peer ignores the bridge's lookup of OTP's own processes. Declining it saves the bridge's wait of a second. */
+  readonly declinesLookup?: boolean;
 }
 
 export interface RawPeer {
@@ -62,7 +64,7 @@ export async function connectRaw(options: RawPeerOptions): Promise<RawPeer> {
   try {
     const peer = await initiate(wire, { name, creation, flags, digest });
     if (peer.name !== options.peer) throw new Error(`connected to "${peer.name}"`);
-    return new Connection({ name, creation, peer }, wire, flags & peer.flags);
+    return new Connection({ name, creation, peer }, wire, flags & peer.flags, options.declinesLookup);
   } catch (error) {
     wire.socket.destroy();
     throw error;
@@ -100,7 +102,12 @@ class Connection implements RawPeer {
   readonly #withHeader: boolean;
   #arrived: () => void = () => undefined;
 
-  constructor(parts: Pick<RawPeer, "name" | "creation" | "peer">, wire: Wire, negotiated: bigint) {
+  constructor(
+    parts: Pick<RawPeer, "name" | "creation" | "peer">,
+    wire: Wire,
+    negotiated: bigint,
+    declinesLookup = false,
+  ) {
     this.name = parts.name;
     this.creation = parts.creation;
     this.peer = parts.peer;
@@ -108,7 +115,7 @@ class Connection implements RawPeer {
     this.closed = wire.closed;
     this.#wire = wire;
     this.#withHeader = (negotiated & HEADER_FLAGS) !== 0n;
-    void this.#read().catch(() => this.#arrived());
+    void this.#read(declinesLookup).catch(() => this.#arrived());
   }
 
   get open(): boolean {
@@ -151,12 +158,15 @@ class Connection implements RawPeer {
     await this.closed;
   }
 
-  async #read(): Promise<void> {
+  async #read(declinesLookup: boolean): Promise<void> {
     for (;;) {
       const frame = await this.#wire.next();
       if (frame.length === 0) this.frame();
-      // Like some foreign nodes, this peer ignores the bridge's lookup of OTP's own processes.
       else if (!frame.includes("erl_prim_loader")) this.received.push(frame);
+      else if (declinesLookup && !this.#withHeader) {
+        const [, request, from] = elements(split(frame).control);
+        this.send(tuple(int(31), request!, from!, int(0), atom("notsup")));
+      }
       this.#arrived();
     }
   }
