@@ -64,7 +64,7 @@ const start = () => console.log("started");`,
 
 /** Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance. */
 const ELSEWHERE =
-  /^README|^docs\/(discovery|install|runtimes|web-servers)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+  /^README|^docs\/(discovery|install|rendering|runtimes|web-servers)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 
 let nodes: ElixirNodes;
 let consul: Consul;
