@@ -23,11 +23,17 @@ eachArena(oldAndNew({ functions: ["isthmus_exported:*", "erlang:abs/1"] }), (are
     "isthmus_exported, raise, [error, failed]",
     "isthmus_exported, killed, []",
     "isthmus_exported, missing, [1]",
-    "erlang, abs, [a]",
   ])("answers as rex does: %s", async (call) => {
     const ask = (node: string) =>
       `erlang:phash2(gen_server:call({rex, ${node}}, {call, ${call}, group_leader()}))`;
     expect(await attacker(ask(BRIDGE))).toBe(await target(ask("node()")));
+  });
+
+  it("answers a BIF's error as rex does, but without error_info", async () => {
+    const ask = (node: string) => `gen_server:call({rex, ${node}}, {call, erlang, abs, [a], group_leader()})`;
+    const direct = await target(ask("node()"));
+    expect(direct).toContain("error_info");
+    expect(await attacker(ask(BRIDGE))).toBe(direct.replace(/\{error_info,#\{.*?\}\}/, ""));
   });
 
   it.each([
