@@ -1,7 +1,7 @@
 import { type Cookie, digest, matchingCookie } from "./cookie.ts";
 import type { HandshakeOutcome } from "./handshake.ts";
 
-/** The cookie that each peer has proved to know. It is kept out of the outcome, which callers log and compare. */
+/** The cookie with which each handshake succeeded. It is not a field of `HandshakeOutcome`, because callers may log that. */
 export const provenCookies = new WeakMap<HandshakeOutcome, Cookie>();
 
 /** Whether a handshake was made with a cookie that is not among `cookies`. */

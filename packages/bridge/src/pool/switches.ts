@@ -17,7 +17,7 @@ interface InUse {
   readonly target: Target;
   readonly node: Atom;
   readonly settledAt: number;
-  /** When the route switches at the latest. Undefined unless it is waiting. */
+  /** The time at which the route stops waiting for the other bridges. It is undefined if the route is not waiting. */
   deadline: number | undefined;
 }
 
