@@ -18,6 +18,9 @@ const SCENARIOS = {
     "caller gets a message; caller's call ends: noconnection",
   "server sends, waits; caller calls pid, waits; server's node halts; newest goes on":
     "caller gets a message; caller's call ends: noconnection",
+  // A halting node's connections close one by one, and the open one can still bring signals.
+  "mirrors: server sends, waits; server's node disconnects from the mirror; server calls; server's node halts unnoticed by the bridge; caller calls pid":
+    "caller gets a message; caller's call ends: noconnection",
   // The `:flush` example, when the monitor is refused and another node answers the call.
   "balanced: server sends, waits; caller monitors name, is refused; caller casts, is refused; caller calls":
     "caller's monitor ends: system_limit; caller's call ends: answered; caller gets a message",

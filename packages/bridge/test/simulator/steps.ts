@@ -70,8 +70,12 @@ const RARE: Record<string, Action> = {
 /** The actions that only written scenarios use, because they take long, change the setting or add little to a search. */
 const SPECIAL: Record<string, Action> = {
   "server's node halts": { act: (stage) => stage.halt() },
-  "server's node restarts unnoticed by mirrors": { act: (stage) => stage.restart(true) },
+  "server's node restarts unnoticed by mirrors": { act: (stage) => stage.restart("mirrors") },
+  "server's node halts unnoticed by the bridge": { act: (stage) => stage.halt("bridge") },
   "caller sends too much to pid": { act: ({ caller, serverPid }) => sized(caller, "oversized", serverPid) },
+  "server's node disconnects from the mirror": {
+    act: (stage) => stage.disconnect(stage.server, stage.callerPid.node.text),
+  },
   "mirror's connection is cut": { act: (stage) => stage.cutMirror() },
   "caller's node notices closing late": { act: (stage) => stage.delayClosing() },
   "mirror cannot connect": { act: (stage) => stage.blockMirror() },
