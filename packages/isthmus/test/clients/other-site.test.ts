@@ -1,0 +1,67 @@
+// The clients are at one site and the broadcasting node at another, with a trunk that is behind.
+import { startBridge } from "@isthmus/bridge";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { freePort } from "../../../../test/support/epmd.ts";
+import { stateOf } from "../../../bridge/src/router/state-of.ts";
+import { webSocket } from "../../../trunk/src/ws-client.ts";
+import { listen, Scene, toWeb } from "./scene.ts";
+
+const secret = "a secret of the two sites, which is long enough";
+const [HEAVY, OVERSIZED] = ["x".repeat(10_000), Buffer.alloc(2 ** 17)];
+
+/** Starts both sites. Heavy signals from the shop get no share of the trunk until `release` is called. */
+async function startSites() {
+  const scene = new Scene();
+  const [shop, port] = [await scene.shop(), await freePort()];
+  const { clusters } = scene.options();
+  const south = await startBridge({
+    clusters: { shop: clusters.shop, web: { site: "north", clients: true } },
+    routes: [{ from: "shop", to: "web", name: "sink" }],
+    groups: [toWeb()],
+    limits: { maxMessageBytes: OVERSIZED.length },
+    trunk: { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: { secret } } },
+  });
+  onTestFinished(() => south.close());
+  const open = [webSocket({ url: `ws://127.0.0.1:${port}/trunk`, environment: {} })];
+  const north = await scene.bridge({
+    clusters: { web: clusters.web, shop: { site: "south" } },
+    routes: [{ from: "shop", to: "web", name: "sink", nodes: ["*"] }],
+    groups: [toWeb()],
+    trunk: { site: "north", sites: { south: { secret, open } } },
+  });
+  await expect.poll(() => north.status().clusters[1]!.connected).toHaveLength(1);
+  const seen = await listen(await scene.client());
+  const web = south.router("web");
+  const { shares } = stateOf(web.connectionsOf(web.node)[0]!);
+  const held: (() => void)[] = [];
+  const isBehind = vi.spyOn(shares, "isBehind", "get").mockReturnValue(true);
+  vi.spyOn(shares, "wait").mockImplementation((_hop, size) =>
+    size < HEAVY.length
+      ? undefined
+      : { reason: "share", until: new Promise<void>((wake) => held.push(wake)) },
+  );
+  const release = (): void => {
+    isBehind.mockRestore();
+    for (const wake of held) wake();
+  };
+  onTestFinished(release);
+  return { ...shop, seen, held, release, south };
+}
+
+it("a gap does not wait for another process's casts", async () => {
+  const { node, pubSub, seen, held } = await startSites();
+  node.spawn().send({ name: "sink", node: "back_a@127.0.0.1" }, HEAVY);
+  await expect.poll(() => held).toHaveLength(1);
+  pubSub.broadcast("orders:1", OVERSIZED);
+  await expect.poll(() => seen).toEqual(["gap"]);
+});
+
+it("a gap waits for the older events", async () => {
+  const { pubSub, seen, release, south } = await startSites();
+  const { queuedBroadcasts } = south.router("shop").direction(south.router("web"));
+  const ended = vi.spyOn(queuedBroadcasts, "ended");
+  for (const event of [HEAVY, OVERSIZED]) pubSub.broadcast("orders:1", event);
+  await expect.poll(() => ended).toHaveBeenCalled();
+  release();
+  await expect.poll(() => seen).toEqual([HEAVY, "gap"]);
+});
