@@ -5,10 +5,10 @@ import { fromTerm } from "@isthmus/client";
 import { type HiddenNode, raise, startNode } from "@isthmus/core";
 import { atom, type Pid, type Reference, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { afterAll, beforeAll, describe, expect, it, test } from "vitest";
-import { until } from "../interop/cell.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { peersRequired } from "../support/peers.ts";
+import { until } from "../support/until.ts";
 
 const elixir = (process.env["PATH"] ?? "")
   .split(delimiter)
@@ -145,7 +145,7 @@ describe.skipIf(elixir === undefined)(elixir === undefined ? MISSING : "an Elixi
     node.send({ name: "peer", node: THEM }, atom("done"));
     await node.flushed(1000);
     await node.close();
-    await until(() => peer.output.includes("node down: "));
+    await until(() => peer.output.includes("node down: "), "the node has noticed");
     expect((await peer.exited).code).toBe(0);
     expect(peer.output).toContain("node down: :nodedown");
   });

@@ -1,4 +1,4 @@
-import { type Known, RandomTerms } from "./terms.ts";
+import { type Known, RandomTerms } from "../support/random-terms.ts";
 
 /** The one class of messages that the policy lets through, as rules name it; `all` where the clusters trust each other. */
 export type Allowed = "info" | "call" | "cast" | "reply" | "all";

@@ -7,11 +7,11 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { expect } from "vitest";
-import { WEB_COOKIE, Web } from "../strict/web.ts";
 import type { ElixirNodes } from "../support/elixir-node.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
+import { WEB_COOKIE, Web } from "../support/web.ts";
 
-export { SHOP } from "../strict/web.ts";
+export { SHOP } from "../support/web.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 

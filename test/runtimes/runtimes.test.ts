@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { WEB_COOKIE } from "../strict/web.ts";
+import { WEB_COOKIE } from "../support/web.ts";
 import { Application, printed, SHOP } from "./application.ts";
 
 let application: Application;

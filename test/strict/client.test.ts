@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { start } from "../support/bridge-command.ts";
-import { FILE, PAGE, WEB_COOKIE, Web } from "./web.ts";
+import { FILE, PAGE, WEB_COOKIE, Web } from "../support/web.ts";
 
 const BRIDGE = "to_shop@127.0.0.1";
 const CLIENT = fileURLToPath(new URL("../../packages/client/dist/index.js", import.meta.url));

@@ -14,7 +14,7 @@ import { eachOtp, type Otp } from "../support/peers.ts";
 
 const FIRST = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const SEEDS = `lists:seq(${FIRST}, ${FIRST + (isNightly ? 3000 : 400)})`;
-const LONG = { timeoutMs: 170_000 };
+const LONG = { timeoutMs: isNightly ? 900_000 : 170_000 };
 /** The more of the generator's atoms are listed, the more of its terms arrive. */
 const ATOMS =
   "cancel, badarg, badmatch, undef, shutdown, file, line, column, module, function, cause, reason";
@@ -90,37 +90,41 @@ eachOtp(
         ["untrusted", 2],
         // The full check gives each release every other setting.
       ].filter((_, at) => isNightly || at % 2 === Number(otp.otp === 25)),
-    )("run no code with the boundary %s and %d site(s)", async (boundary, sites) => {
-      libraries ??= elixirLibraries(otp);
-      const [home, partner] = await Promise.all(
-        ["home", "partner"].map((id) => elixirNode(id, otp, libraries!)),
-      );
-      await home.eval("'Elixir.Home':setup(), isthmus_pubsub:start(['Elixir.Home'])");
-      const guarded = boundary === "standard" ? "Tolerated" : "Canary";
-      await partner.eval(`'Elixir.Partner':setup('Elixir.${guarded}'), isthmus_pubsub:start([])`);
-      await startBridges(sites, boundary, { home, partner });
-      await expect
-        .poll(() => home.eval("rpc:call('bridge@127.0.0.1', 'Elixir.Partner', run, [0])"))
-        .toBe("ok");
-      await expect
-        .poll(() => partner.eval("is_pid(catch gen_server:call({'Elixir.Home', 'bridge@127.0.0.1'}, 0))"))
-        .toBe("true");
+    )(
+      "run no code with the boundary %s and %d site(s)",
+      { timeout: LONG.timeoutMs + 10_000 },
+      async (boundary, sites) => {
+        libraries ??= elixirLibraries(otp);
+        const [home, partner] = await Promise.all(
+          ["home", "partner"].map((id) => elixirNode(id, otp, libraries!)),
+        );
+        await home.eval("'Elixir.Home':setup(), isthmus_pubsub:start(['Elixir.Home'])");
+        const guarded = boundary === "standard" ? "Tolerated" : "Canary";
+        await partner.eval(`'Elixir.Partner':setup('Elixir.${guarded}'), isthmus_pubsub:start([])`);
+        await startBridges(sites, boundary, { home, partner });
+        await expect
+          .poll(() => home.eval("rpc:call('bridge@127.0.0.1', 'Elixir.Partner', run, [0])"))
+          .toBe("ok");
+        await expect
+          .poll(() => partner.eval("is_pid(catch gen_server:call({'Elixir.Home', 'bridge@127.0.0.1'}, 0))"))
+          .toBe("true");
 
-      await home.eval(`'Elixir.Home':call_all(${SEEDS})`, LONG);
-      expect(await partner.eval(`'Elixir.Partner':send_all(${SEEDS})`, LONG)).toBe("true");
-      await home.eval("gen_server:call('Elixir.Home', 0, infinity), 'Elixir.Logger':flush()", LONG);
+        await home.eval(`'Elixir.Home':call_all(${SEEDS})`, LONG);
+        expect(await partner.eval(`'Elixir.Partner':send_all(${SEEDS})`, LONG)).toBe("true");
+        await home.eval("gen_server:call('Elixir.Home', 0, infinity), 'Elixir.Logger':flush()", LONG);
 
-      const count = async (event: string) => Number(await home.eval(`'Elixir.Home':count(${event})`));
-      expect.soft(await home.eval("'Elixir.Home':ran()"), `the first seed is ${FIRST}`).toBe("[]");
-      if (boundary !== "standard") expect.soft(await count("state_replaced")).toBe(0);
-      const learned = await home.eval("'Elixir.Home':learned()");
-      if (boundary === "untrusted") expect.soft(learned).toBe("[]");
-      else expect(learned).toContain("made_up");
-      // A bridge that denied everything would keep the promise too.
-      expect(await count("answers")).toBeGreaterThan(0);
-      expect(await count("requests")).toBeGreaterThan(0);
-      expect(home.output).toContain("terminating");
-    });
+        const count = async (event: string) => Number(await home.eval(`'Elixir.Home':count(${event})`));
+        expect.soft(await home.eval("'Elixir.Home':ran()"), `the first seed is ${FIRST}`).toBe("[]");
+        if (boundary !== "standard") expect.soft(await count("state_replaced")).toBe(0);
+        const learned = await home.eval("'Elixir.Home':learned()");
+        if (boundary === "untrusted") expect.soft(learned).toBe("[]");
+        else expect(learned).toContain("made_up");
+        // A bridge that denied everything would keep the promise too.
+        expect(await count("answers")).toBeGreaterThan(0);
+        expect(await count("requests")).toBeGreaterThan(0);
+        expect(home.output).toContain("terminating");
+      },
+    );
   },
   [25, 29],
 );

@@ -3,8 +3,8 @@
 import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";
-import { RandomTerms } from "../fuzz/terms.ts";
 import { Clusters } from "../support/group-clusters.ts";
+import { RandomTerms } from "../support/random-terms.ts";
 import {
   atom,
   binary,

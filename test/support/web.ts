@@ -1,9 +1,9 @@
 // The bridge of docs/web-servers.md, started with the command, and the Elixir node behind it.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
-import { ElixirNodes } from "../support/elixir-node.ts";
-import { until } from "../support/until.ts";
+import { BridgeCommands, type RunningBridge } from "./bridge-command.ts";
+import { ElixirNodes } from "./elixir-node.ts";
+import { until } from "./until.ts";
 
 export const SHOP = "shop1@127.0.0.1";
 export const WEB_COOKIE = "the-cookie-of-the-web";

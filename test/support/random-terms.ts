@@ -1,4 +1,4 @@
-import { RandomBytes } from "./bytes.ts";
+import { RandomBytes } from "./random-bytes.ts";
 
 /** Identifiers that exist: terms name them, and others that are like them. Each as the bytes of its term. */
 export interface Known {
