@@ -156,6 +156,8 @@ describe("the topics of a PubSub", () => {
       ],
     });
     await sees(shop, 1);
+    // The shop sees the bridge's member as soon as the bridge knows one of the two workers.
+    await expect.poll(() => bridge.status().groups[0]!.members, SOON).toBe(2);
     await shop.eval(
       `[To ! {forward_to_local, T, M, ${PUBSUB}} || To <- [{${WORKER}, 'bridge@127.0.0.1'} | ${others}],
         {T, M} <- [{<<"users_sessions:1">>, disconnect}, {<<"orders:1">>, fine}]], ok`,
