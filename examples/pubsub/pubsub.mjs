@@ -3,7 +3,8 @@
 //   node pubsub.mjs NODE SERVER TOPIC TEXT      broadcasts {:say, "js", TEXT}, prints the first answer, and exits
 // For example: COOKIE=secret node pubsub.mjs chat@127.0.0.1 Chat.PubSub room:lobby "hello"
 // Set ERL_EPMD_PORT if epmd does not use the default port. See README.md.
-import { startNode, startPhoenixPubSub } from "@isthmus/core";
+import { setTimeout } from "node:timers/promises";
+import { PHOENIX_PUBSUB_SCOPE, startNode, startPhoenixPubSub } from "@isthmus/core";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 
 const [peer, server, topic, text] = process.argv.slice(2);
@@ -28,11 +29,20 @@ const received = new Promise((resolve) => {
   });
 });
 
+async function isKnownToPeer() {
+  const group = atom(`Elixir.${server.replace(/^Elixir\./, "")}.Adapter`);
+  const members = await node.processes.erpc.call(peer, "pg", "get_members", [
+    atom(PHOENIX_PUBSUB_SCOPE),
+    group,
+  ]);
+  return members.some((pid) => pid.node.text === node.name);
+}
+
 await node.connect(peer);
 console.log(`connected to ${peer}`);
 if (text !== undefined) {
-  // Wait until the node has announced its PubSub server, or the broadcast would reach nobody.
-  while (!pubsub.nodes().includes(peer)) await new Promise((resolve) => setTimeout(resolve, 20));
+  // Each node must know the other's PubSub server first, or the broadcast or its answer would reach nobody.
+  while (!pubsub.nodes().includes(peer) || !(await isKnownToPeer())) await setTimeout(20);
   pubsub.broadcast(topic, mine);
   await received;
   await node.close();
