@@ -5,7 +5,7 @@ import type { AnyRouteOptions } from "@isthmus/bridge";
 import { startTestClusters, type TestClustersOptions } from "@isthmus/bridge/testing";
 import { atom, encode, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import type { TappedMessage } from "../../src/traffic/tap.ts";
 import { BRIDGE, down, failure, ORDERS } from "./two-clusters.ts";
@@ -200,10 +200,11 @@ describe("functions", () => {
   it("avoid a node that starts or stops, but not one that runs a script", async () => {
     await using t = await start([]);
     let phase = "starting";
-    t.clusters
-      .node("billing1")
-      .processes.expose({ "init:get_status/0": () => tuple(atom(phase), atom(phase)) });
+    const status = vi.fn(() => tuple(atom(phase), atom(phase)));
+    t.clusters.node("billing1").processes.expose({ "init:get_status/0": status });
     await t.bridge.reload({ routes: [FUNCTION] });
+    // If the clock jumped before the first answer, the bridge would take this for a node without boot phases.
+    await t.until(() => status.mock.calls.length > 1);
     await t.reach("starting", "up");
     expect(await t.run()).toBe("billing2");
     t.clock.advance(60_000);
