@@ -1,6 +1,6 @@
 // Each function is a process in the other cluster, so it counts against `max_relations` for as long as it runs.
 import { expect, it } from "vitest";
-import { BRIDGE, eachArena, oldAndNew } from "./arena.ts";
+import { BRIDGE, eachArena, ORDERS, oldAndNew } from "./arena.ts";
 
 const options = { functions: ["isthmus_exported:*"], bridge: { limits: { maxRelations: 40 } } };
 const WAITING =
@@ -21,7 +21,11 @@ eachArena({ "OTP 25": old!, "OTP 29, two sites": twoSites! }, (arena) => {
     const { attacker, target, bridge } = arena();
     const usage = () => bridge.status().clusters.map(({ limits }) => limits.relations);
     const before = usage();
-    await arena().refuses(() => attacker.eval(`[(fun() -> ${code} end)() || _ <- lists:seq(1, 100)], ok`));
+    // The last call ends once the bridge has read all the casts. A late one would start a function after the cleanup.
+    await arena().refuses(() =>
+      attacker.eval(`[(fun() -> ${code} end)() || _ <- lists:seq(1, 100)],
+        catch gen_server:call(${ORDERS}, {add, 1, 2}), ok`),
+    );
     await expect.poll(async () => Number(await target.eval(`length(${WAITING})`))).toBeGreaterThan(0);
     expect(Number(await target.eval(`length(${WAITING})`))).toBeLessThanOrEqual(40);
     const isForgotten = async () => {
