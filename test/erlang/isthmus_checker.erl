@@ -650,9 +650,11 @@ keeper(Kept, #{peer := Peer} = Client) ->
             keeper(lists:sublist(lists:reverse(lists:keysort(1, More)), 6), Client)
     end.
 
-probe({Token, Pid}) ->
+probe({{Node, Started, Ref} = Token, Pid}) ->
     case call(Pid, who) of
         {reply, {Token, _, _}} -> same;
+        %% A reference has the mirror's name while its node is mirrored, and the bridge's name otherwise.
+        {reply, {{Node, Started, Renamed}, _, _}} when node(Renamed) =/= node(Ref) -> same;
         {reply, Other} -> wrong(impostors, {Pid, Token, Other}), impostors;
         {failed, timeout} -> hung;
         {failed, _} -> dead
