@@ -1,4 +1,8 @@
 // The clients are at one site and the broadcasting node at another, with a trunk that is behind.
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { startBridge } from "@isthmus/bridge";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
@@ -7,7 +11,18 @@ import { webSocket } from "../../../trunk/src/ws-client.ts";
 import { listen, Scene, toWeb } from "./scene.ts";
 
 const secret = "a secret of the two sites, which is long enough";
-const [HEAVY, OVERSIZED] = ["x".repeat(10_000), Buffer.alloc(2 ** 17)];
+const [HEAVY, OVERSIZED] = ["x".repeat(10_000), Buffer.alloc(2 ** 22)];
+
+/** Starts a relay that passes on about 2 MB/s from a port. @returns its own port */
+async function slowLine(port: number): Promise<number> {
+  async function* slowly(chunks: AsyncIterable<Buffer>) {
+    for await (const chunk of chunks) yield await sleep(chunk.length / 2000, chunk);
+  }
+  const relay = createServer((near) => pipeline(near, connect(port, "127.0.0.1"), slowly, near, () => {}));
+  onTestFinished(() => void relay.close());
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  return (relay.address() as AddressInfo).port;
+}
 
 /** Starts both sites. Heavy signals from the shop get no share of the trunk until `release` is called. */
 async function startSites() {
@@ -22,7 +37,7 @@ async function startSites() {
     trunk: { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: { secret } } },
   });
   onTestFinished(() => south.close());
-  const open = [webSocket({ url: `ws://127.0.0.1:${port}/trunk`, environment: {} })];
+  const open = [webSocket({ url: `ws://127.0.0.1:${await slowLine(port)}/trunk`, environment: {} })];
   const north = await scene.bridge({
     clusters: { web: clusters.web, shop: { site: "south" } },
     routes: [{ from: "shop", to: "web", name: "sink", nodes: ["*"] }],
@@ -35,17 +50,20 @@ async function startSites() {
   const { shares } = stateOf(web.connectionsOf(web.node)[0]!);
   const held: (() => void)[] = [];
   const isBehind = vi.spyOn(shares, "isBehind", "get").mockReturnValue(true);
-  vi.spyOn(shares, "wait").mockImplementation((_hop, size) =>
-    size < HEAVY.length
-      ? undefined
-      : { reason: "share", until: new Promise<void>((wake) => held.push(wake)) },
-  );
+  const wait = vi
+    .spyOn(shares, "wait")
+    .mockImplementation((_hop, size) =>
+      size < HEAVY.length
+        ? undefined
+        : { reason: "share", until: new Promise<void>((wake) => held.push(wake)) },
+    );
   const release = (): void => {
     isBehind.mockRestore();
+    wait.mockRestore();
     for (const wake of held) wake();
   };
   onTestFinished(release);
-  return { ...shop, seen, held, release, south };
+  return { ...shop, seen, held, release, south, north };
 }
 
 it("a gap does not wait for another process's casts", async () => {
@@ -64,4 +82,23 @@ it("a gap waits for the older events", async () => {
   await expect.poll(() => ended).toHaveBeenCalled();
   release();
   await expect.poll(() => seen).toEqual([HEAVY, "gap"]);
+});
+
+it("a gap does not overtake the fragments of a large event", async () => {
+  const { pubSub, seen, release } = await startSites();
+  release();
+  for (const event of ["x".repeat(3_000_000), OVERSIZED]) pubSub.broadcast("orders:1", event);
+  await expect.poll(() => seen).toHaveLength(2);
+  expect(seen.indexOf("gap")).toBe(1);
+});
+
+it("a gap waits for the events that are queued at the clients' site", async () => {
+  const { pubSub, seen, north } = await startSites();
+  vi.spyOn(north.router("shop"), "admit").mockImplementationOnce(() => ({
+    reason: "share",
+    until: sleep(1000),
+  }));
+  for (const event of ["older", OVERSIZED]) pubSub.broadcast("orders:1", event);
+  await expect.poll(() => seen).toHaveLength(2);
+  expect(seen).toEqual(["older", "gap"]);
 });
