@@ -114,7 +114,8 @@ it("holds a new bridge with a misspelled function until a node has it, but not o
   const typo = await bridge("b", exporting("sosf:set/1"));
   await expect.poll(() => states(typo), SOON).toEqual(["missing"]);
   await isHeld(typo, "found that function on no node, while a@127.0.0.1 serves sofs:set/1");
-  expect(await shop.eval("catch isthmus_pool:call(sosf, set, [1])")).toContain("undef");
+  // The shop may not have the new bridge on its list yet.
+  await expect.poll(() => shop.eval("catch isthmus_pool:call(sosf, set, [1])"), SOON).toContain("undef");
   await isReady(await bridge("c", exporting("sofs:set/1", "sofs:set/9")));
   await isReady(await bridge("d", exporting("lists:sum/1")));
   await cut(billing, "b");
