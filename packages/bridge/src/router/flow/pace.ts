@@ -22,6 +22,7 @@ export class Pace {
   #recent: number;
   #sent: number;
   #excuses = 0;
+  #hasBeenFast = false;
   #window = { bytes: 0, ticks: 0 };
 
   constructor(connection: Connection, isSite: boolean) {
@@ -33,6 +34,8 @@ export class Pace {
 
   /** The backlog that keeps the connection busy without delaying anybody much. It is sent in about five ticks. */
   get room(): number {
+    // A trunk takes a burst at first, and whenever it has let its line drain. That says nothing about the line's speed.
+    if (this.#isSite && (this.isSlow || !this.#hasBeenFast)) return THRESHOLDS.shareBytes;
     const recent = this.#recent + this.#connection.sent - this.#sent;
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
   }
@@ -47,6 +50,7 @@ export class Pace {
     if (unsent > 0) window.ticks++;
     const hasRead = window.bytes >= (this.#isSite ? THRESHOLDS.siteReadBytes : THRESHOLDS.nodeReadBytes);
     if (!hasRead && window.ticks < WINDOW_TICKS[this.#isSite ? "site" : "node"]) return;
+    this.#hasBeenFast ||= hasRead;
     if (hasRead && this.#isSite) this.#excuses = SITE_EXCUSES;
     this.isSlow = !hasRead && this.#excuses-- <= 0;
     this.#window = { bytes: 0, ticks: 0 };

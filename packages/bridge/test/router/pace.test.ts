@@ -1,0 +1,34 @@
+import type { Connection } from "@isthmus/core";
+import { expect, it } from "vitest";
+import { Pace } from "../../src/router/flow/pace.ts";
+import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
+
+const BURST = 256 * 1024;
+
+/** @returns a function that lets a busy trunk take `bytes` in each of `ticks` ticks, and returns its room */
+function busyTrunk(): (bytes: number, ticks?: number) => number {
+  const connection = { sent: 0, unsent: 1 };
+  const pace = new Pace(connection as Connection, true);
+  return (bytes, ticks = 1) => {
+    for (let i = 0; i < ticks; i++) {
+      connection.sent += bytes;
+      pace.tick();
+    }
+    return pace.room;
+  };
+}
+
+it("a trunk's first burst does not enlarge its backlog", () => {
+  expect(busyTrunk()(BURST)).toBe(THRESHOLDS.shareBytes);
+});
+
+it("a fast trunk gets a large backlog", () => {
+  expect(busyTrunk()(BURST, 20)).toBeGreaterThan(4 * BURST);
+});
+
+it("a burst does not enlarge the backlog of a trunk that has become slow", () => {
+  const take = busyTrunk();
+  take(BURST, 20);
+  take(1000, 300);
+  expect(take(BURST)).toBe(THRESHOLDS.shareBytes);
+});
