@@ -34,7 +34,8 @@ export class Pace {
 
   /** The backlog that keeps the connection busy without delaying anybody much. It is sent in about five ticks. */
   get room(): number {
-    // A trunk takes a burst at first, and whenever it has let its line drain. That says nothing about the line's speed.
+    // A trunk with an empty send window accepts a lot of data at once, even on a slow line. So we keep its backlog small
+    // unless it has been measured as fast.
     if (this.#isSite && (this.isSlow || !this.#hasBeenFast)) return THRESHOLDS.shareBytes;
     const recent = this.#recent + this.#connection.sent - this.#sent;
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
