@@ -17,7 +17,7 @@ function read(control: Term, body: Term) {
 
 it("a detached signal does not keep the unused parts of its control message", () => {
   const kept = read(tuple(OP.REG_SEND, pid, LONG, atom("orders")), atom("hello")).detach();
-  expect(kept.bytes.buffer.byteLength).toBeLessThanOrEqual(Buffer.poolSize);
+  expect(kept.bytes.buffer.byteLength).toBeLessThan(LONG.length);
   expect(kept.bytes.subarray(kept.bodyStart, kept.bodyEnd)).toEqual(
     Buffer.from(encode(atom("hello")).subarray(1)),
   );

@@ -1,5 +1,5 @@
 import { HIDDEN_FULL, HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
-import { atom, Pid, type Term, tuple } from "@isthmus/etf";
+import { atom, encode, Pid, type Term, tuple } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
 import { collector, LEFT, RIGHT, twoNodes } from "./network.ts";
@@ -154,15 +154,16 @@ describe("messages", () => {
     const { network, left, right } = twoNodes();
     const views = collector(right);
     const copies = collector(right, { copyBinaries: true });
-    const payload = [Buffer.alloc(10, 1), Buffer.alloc(5000, 2)];
+    // A small copy may be a slice of Node's buffer pool, so the message has to be larger than that.
+    const payload = [Buffer.alloc(10, 1), Buffer.alloc(Buffer.poolSize, 2)];
     left.table.send(views.process, payload);
     left.table.send(copies.process, payload);
     await network.settle();
     const backing = (list: Term[]): number => ((list[0] as Term[])[0] as Buffer).buffer.byteLength;
     expect(views.got).toEqual([payload]);
     expect(copies.got).toEqual([payload]);
-    // The copy is either its own allocation or a slice of Node's buffer pool.
-    expect(backing(copies.got)).toBeLessThanOrEqual(Buffer.poolSize);
+    expect(backing(views.got)).toBeGreaterThan(encode(payload).length);
+    expect(backing(copies.got)).toBeLessThanOrEqual(encode(payload).length);
   });
 });
 
