@@ -24,8 +24,11 @@ async function slowLine(port: number): Promise<number> {
   return (relay.address() as AddressInfo).port;
 }
 
-/** Starts both sites. Heavy signals from the shop get no share of the trunk until `release` is called. */
-async function startSites() {
+/**
+ * Starts both sites. Heavy signals from the shop get no share of the trunk until `release` is called.
+ * With `hasLocalSource`, a cluster at the clients' site feeds the same PubSub.
+ */
+async function startSites({ hasLocalSource = false } = {}) {
   const scene = new Scene();
   const [shop, port] = [await scene.shop(), await freePort()];
   const { clusters } = scene.options();
@@ -38,14 +41,25 @@ async function startSites() {
   });
   onTestFinished(() => south.close());
   const open = [webSocket({ url: `ws://127.0.0.1:${await slowLine(port)}/trunk`, environment: {} })];
+  const local = {
+    ...clusters.shop,
+    node: "to_local@127.0.0.1",
+    cookie: "of-the-local",
+    hosts: ["local1@127.0.0.1"],
+  };
   const north = await scene.bridge({
-    clusters: { web: clusters.web, shop: { site: "south" } },
+    clusters: { web: clusters.web, shop: { site: "south", joins: "web" }, ...(hasLocalSource && { local }) },
     routes: [{ from: "shop", to: "web", name: "sink", nodes: ["*"] }],
-    groups: [toWeb()],
+    groups: hasLocalSource ? [toWeb(), toWeb({ from: "local" })] : [toWeb()],
     trunk: { site: "north", sites: { south: { secret, open } } },
   });
   await expect.poll(() => north.status().clusters[1]!.connected).toHaveLength(1);
   const seen = await listen(await scene.client());
+  if (hasLocalSource) {
+    // It starts late, because a subscription is ready as soon as one of its sources is.
+    await scene.shop("local1", local.cookie);
+    await expect.poll(() => seen.pop()).toBe("gap");
+  }
   const web = south.router("web");
   const { shares } = stateOf(web.connectionsOf(web.node)[0]!);
   const held: (() => void)[] = [];
@@ -90,6 +104,19 @@ it("a gap does not overtake the fragments of a large event", async () => {
   for (const event of ["x".repeat(3_000_000), OVERSIZED]) pubSub.broadcast("orders:1", event);
   await expect.poll(() => seen).toHaveLength(2);
   expect(seen.indexOf("gap")).toBe(1);
+});
+
+it("the gap for a node that has stopped does not overtake its last event", async () => {
+  // Clients hold a gap back while no events flow, so only a second source lets them see this one.
+  const { node, pubSub, seen, release, south } = await startSites({ hasLocalSource: true });
+  release();
+  pubSub.broadcast("orders:1", "x".repeat(3_000_000));
+  await node.flushed();
+  // Once the node's answer has arrived, the bridge has read the whole event.
+  const shop = south.router("shop");
+  await shop.confirmed(shop.connectionsOf(shop.node)[0]!);
+  await node.close();
+  await expect.poll(() => seen.slice(-2).map((one) => String(one).slice(0, 3))).toEqual(["xxx", "gap"]);
 });
 
 it("a gap waits for the events that are queued at the clients' site", async () => {
