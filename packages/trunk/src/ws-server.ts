@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer as createPlainServer, IncomingMessage, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { Logger } from "@isthmus/wire";
 import { closeOldestFirst, onlyRequest, readInTurns, silentLogger, takeTurn } from "@isthmus/wire";
 import { warnOfLimits } from "@isthmus/wire/internal";
@@ -77,12 +78,12 @@ export async function startWebSocketListener(options: WebSocketListenerOptions):
   server.on("request", (request: IncomingMessage, response) => {
     response.writeHead(Number.parseInt(refusal(acceptor, path, request) ?? "426", 10)).end();
   });
-  server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
+  server.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     socket.on("error", () => socket.destroy());
     const status = refusal(acceptor, path, request);
-    if (status !== undefined) {
-      socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
-      socket.destroySoon();
+    if (status !== undefined || !isSocket(socket)) {
+      const answer = `HTTP/1.1 ${status ?? "400 Bad Request"}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
+      socket.end(answer, () => socket.destroy());
       return;
     }
     socket.setNoDelay(true);
@@ -156,4 +157,9 @@ function refusal(acceptor: TrunkAcceptor, path: string, request: IncomingMessage
   const offered = request.headers["sec-websocket-protocol"]?.split(",").map((name) => name.trim());
   if (!offered?.includes(SUBPROTOCOL)) return "400 Bad Request";
   return acceptor.closed ? "503 Service Unavailable" : undefined;
+}
+
+/** Node.js 26 wraps the socket in another stream if a request's body has not arrived yet. No site sends a body. */
+function isSocket(stream: Duplex): stream is Socket {
+  return "setNoDelay" in stream;
 }

@@ -52,6 +52,31 @@ it("answers only one request per connection, however many have arrived", async (
   expect(answers.match(/HTTP/g)).toHaveLength(1);
 });
 
+const UPGRADE = [
+  "GET /trunk HTTP/1.1",
+  "Connection: Upgrade",
+  "Upgrade: websocket",
+  "Sec-WebSocket-Version: 13",
+  `Sec-WebSocket-Key: ${Buffer.alloc(16).toString("base64")}`,
+  "Sec-WebSocket-Protocol: isthmus-trunk",
+].join("\r\n");
+
+it.each([
+  ["another path", "POST / HTTP/1.1", "404"],
+  ["the health check", "GET /trunk/health HTTP/1.1", "200"],
+  // Before Node.js 26, the body of an upgrade counts as the start of the new protocol.
+  ["a WebSocket", UPGRADE, "400|101"],
+])("answers a request for %s whose body has not arrived", async (_what, start, status) => {
+  const { listener } = await startSouth();
+  for (const body of ["Content-Length: 100\r\n\r\nx", "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n"]) {
+    const socket = ending(connect(listener.port, "127.0.0.1"), (one) => one.destroy());
+    socket.write(`${start}\r\nHost: south\r\n${body}`);
+    socket.on("error", () => undefined);
+    const [answer] = await once(socket, "data");
+    expect(String(answer)).toMatch(new RegExp(`^HTTP/1.1 (${status}) `));
+  }
+});
+
 it.each(["ws", "wss"])(
   "closes a WebSocket that sends a lot of data without authenticating (%s)",
   async (scheme) => {

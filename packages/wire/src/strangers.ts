@@ -93,7 +93,8 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
  * event loop, because Node.js parses all pipelined requests in one go.
  *
  * The class marks every request as an upgrade, after which Node.js stops parsing. Bun and Deno still emit `request`
- * instead of `upgrade`.
+ * instead of `upgrade`. If a request has a body, Node.js 26 may give the `upgrade` listener a plain `Duplex` instead of
+ * the socket.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   class OnlyRequest extends Request {}

@@ -118,6 +118,12 @@ describe("the admin server", () => {
     );
   });
 
+  it("answers a request whose body has not arrived", async () => {
+    await start();
+    const answer = await raw("GET /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\nx");
+    expect(answer).toMatch(/^HTTP\/1\.1 200 /);
+  });
+
   it("answers only the first of a connection's pipelined requests", async () => {
     await start();
     const answer = await raw("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000));
