@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { command } from "../support/bridge-command.ts";
@@ -57,6 +57,9 @@ it("runs by the commands of its page; a changed cookie is read, and a credential
   const commands = page.split("\n").filter((line) => !line.startsWith("systemctl "));
   const user = /^User=(.*)$/m.exec(unit)![1]!;
   const start = /^ExecStart=(.*)$/m.exec(unit)![1]!;
+  // The clone and Node.js are mounted here, because the unit's user cannot enter a private home directory.
+  const installed = "/usr/local/lib/isthmus-test";
+  const prefix = join(process.execPath, "../..");
   // /etc and others are as on this machine, and forget what is written
   const script = `set -e
 ip link set lo up
@@ -65,7 +68,10 @@ for one in /etc /usr/local /var/lib; do
   mkdir -p ${folder}$one/new ${folder}$one/work
   mount -t overlay overlay -o lowerdir=$one,upperdir=${folder}$one/new,workdir=${folder}$one/work $one
 done
-printf '#!/bin/sh\\nexec ${process.execPath} ${command} "$@"\\n' > /usr/local/bin/isthmus
+mkdir -p ${installed}/clone ${installed}/node
+mount --rbind ${root} ${installed}/clone
+mount --bind ${prefix} ${installed}/node
+printf '#!/bin/sh\\nexec ${installed}/node/${relative(prefix, process.execPath)} ${installed}/clone/${relative(root, command)} "$@"\\n' > /usr/local/bin/isthmus
 chmod 755 /usr/local/bin/isthmus
 ${commands.join("\n")}
 install -d -o ${user} -m 700 /var/lib/isthmus
