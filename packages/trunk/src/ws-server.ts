@@ -159,7 +159,7 @@ function refusal(acceptor: TrunkAcceptor, path: string, request: IncomingMessage
   return acceptor.closed ? "503 Service Unavailable" : undefined;
 }
 
-/** Node.js 26 wraps the socket in another stream if a request's body has not arrived yet. No site sends a body. */
+/** Node.js may wrap the socket in another stream if a request has a body. No site sends one. */
 function isSocket(stream: Duplex): stream is Socket {
   return "setNoDelay" in stream;
 }

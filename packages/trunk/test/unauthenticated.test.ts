@@ -46,10 +46,11 @@ it.each(["ws", "wss"])("idle connections block neither sites nor health checks (
 it("answers only one request per connection, however many have arrived", async () => {
   const { listener } = await startSouth();
   const socket = ending(connect(listener.port, "127.0.0.1"), (one) => one.destroy());
-  socket.write("GET / HTTP/1.1\r\nHost: south\r\n\r\n".repeat(1000));
+  const request = (path: string) => `GET ${path} HTTP/1.1\r\nHost: south\r\n\r\n`;
+  socket.write(request("/trunk/health") + request("/").repeat(1000));
   let answers = "";
   for await (const some of socket) answers += some;
-  expect(answers.match(/HTTP/g)).toHaveLength(1);
+  expect(answers.match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 200"]);
 });
 
 const UPGRADE = [
@@ -64,8 +65,8 @@ const UPGRADE = [
 it.each([
   ["another path", "POST / HTTP/1.1", "404"],
   ["the health check", "GET /trunk/health HTTP/1.1", "200"],
-  // Before Node.js 26, the body of an upgrade counts as the start of the new protocol.
-  ["a WebSocket", UPGRADE, "400|101"],
+  // The body of an upgrade counts as the start of the new protocol.
+  ["a WebSocket", UPGRADE, "101"],
 ])("answers a request for %s whose body has not arrived", async (_what, start, status) => {
   const { listener } = await startSouth();
   for (const body of ["Content-Length: 100\r\n\r\nx", "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n"]) {
@@ -73,7 +74,7 @@ it.each([
     socket.write(`${start}\r\nHost: south\r\n${body}`);
     socket.on("error", () => undefined);
     const [answer] = await once(socket, "data");
-    expect(String(answer)).toMatch(new RegExp(`^HTTP/1.1 (${status}) `));
+    expect(String(answer)).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
   }
 });
 

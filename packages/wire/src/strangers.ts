@@ -92,16 +92,39 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
  * `IncomingMessage` option of a server that unauthenticated clients can reach. Without it, a client could block the
  * event loop, because Node.js parses all pipelined requests in one go.
  *
- * The class marks every request as an upgrade, after which Node.js stops parsing. Bun and Deno still emit `request`
- * instead of `upgrade`. If a request has a body, Node.js 26 may give the `upgrade` listener a plain `Duplex` instead of
- * the socket.
+ * The class marks every request as an upgrade, and stops the parser after its headers. Bun and Deno still emit `request`
+ * instead of `upgrade`.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
-  class OnlyRequest extends Request {}
   // Deno throws if a request that is marked as an upgrade is not a real one.
-  if (!("Deno" in globalThis))
-    Object.defineProperty(OnlyRequest.prototype, "upgrade", { get: () => true, set: () => undefined });
+  if ("Deno" in globalThis) return class extends Request {};
+  class OnlyRequest extends Request {
+    constructor(...args: [socket: Socket]) {
+      super(...args);
+      stopAfterHeaders(args[0]);
+    }
+  }
+  Object.defineProperty(OnlyRequest.prototype, "upgrade", { get: () => true, set: () => undefined });
   return OnlyRequest;
+}
+
+/** Tells Node's HTTP parser that the rest of the connection is not HTTP. */
+const STOP_PARSING = 2;
+
+type ParsedSocket = Socket & { parser?: { onIncoming?: (...args: unknown[]) => number } };
+
+/**
+ * Node.js 26 goes on parsing after an upgrade, and has no public way to stop that. This private hook may disappear, so
+ * an `upgrade` listener must also accept the plain `Duplex` that Node.js then gives it for a request with a body.
+ */
+function stopAfterHeaders(socket: ParsedSocket | undefined): void {
+  const parser = socket?.parser;
+  if (typeof parser?.onIncoming !== "function") return;
+  const { onIncoming } = parser;
+  parser.onIncoming = (...args) => {
+    onIncoming.apply(parser, args);
+    return STOP_PARSING;
+  };
 }
 
 /**

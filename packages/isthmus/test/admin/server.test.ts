@@ -126,8 +126,9 @@ describe("the admin server", () => {
 
   it("answers only the first of a connection's pipelined requests", async () => {
     await start();
-    const answer = await raw("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000));
-    expect(answer.match(/HTTP\/1\.1 200/g)).toHaveLength(1);
+    const request = (path: string) => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+    const answer = await raw(request("/livez") + request("/other").repeat(1000));
+    expect(answer.match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 200"]);
     expect(answer.toLowerCase()).toContain("connection: close");
   });
 
