@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { startBridge } from "@isthmus/bridge";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
+import { SiteReports } from "../../../bridge/src/clients/site-reports.ts";
 import { stateOf } from "../../../bridge/src/router/state-of.ts";
 import { webSocket } from "../../../trunk/src/ws-client.ts";
 import { listen, Scene, toWeb } from "./scene.ts";
@@ -77,7 +78,7 @@ async function startSites({ hasLocalSource = false } = {}) {
     for (const wake of held) wake();
   };
   onTestFinished(release);
-  return { ...shop, seen, held, release, south, north };
+  return { ...shop, seen, held, release, south, north, scene };
 }
 
 it("a gap does not wait for another process's casts", async () => {
@@ -117,6 +118,25 @@ it("the gap for a node that has stopped does not overtake its last event", async
   await shop.confirmed(shop.connectionsOf(shop.node)[0]!);
   await node.close();
   await expect.poll(() => seen.slice(-2).map((one) => String(one).slice(0, 3))).toEqual(["xxx", "gap"]);
+});
+
+it("a node that starts and stops while the trunk is behind causes a gap", async () => {
+  const { node, seen, south, scene } = await startSites({ hasLocalSource: true });
+  await node.close();
+  await expect.poll(() => seen).toContain("gap");
+  let catchUp = (): void => undefined;
+  const behind = new Promise<void>((resolve) => (catchUp = resolve));
+  vi.spyOn(south.router("web"), "confirmed").mockReturnValue(behind);
+  const lose = vi.spyOn(SiteReports.prototype, "lose");
+  onTestFinished(() => lose.mockRestore());
+  const again = await scene.shop();
+  await expect.poll(() => lose).toHaveBeenCalled();
+  lose.mockClear();
+  await again.node.close();
+  await expect.poll(() => lose).toHaveBeenCalled();
+  seen.length = 0;
+  catchUp();
+  await expect.poll(() => seen).toContain("gap");
 });
 
 it("a gap waits for the events that are queued at the clients' site", async () => {
