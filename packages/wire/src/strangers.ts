@@ -114,8 +114,8 @@ const STOP_PARSING = 2;
 type ParsedSocket = Socket & { parser?: { onIncoming?: (...args: unknown[]) => number } };
 
 /**
- * Node.js 26 goes on parsing after an upgrade, and has no public way to stop that. This private hook may disappear, so
- * an `upgrade` listener must also accept the plain `Duplex` that Node.js then gives it for a request with a body.
+ * Node.js 26 goes on parsing after an upgrade, and only the private `parser.onIncoming` can stop it. If a later version
+ * removes that hook, `upgrade` listeners may get a plain `Duplex` instead of the socket, so they must accept both.
  */
 function stopAfterHeaders(socket: ParsedSocket | undefined): void {
   const parser = socket?.parser;
