@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { decode, type Term } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { elixirSource } from "../../packages/bridge/src/sites/record-elixir.ts";
-import { TermPrinter } from "../../packages/bridge/src/sites/record-terms.ts";
+import { elixirSource } from "../../packages/bridge/src/people/record-elixir.ts";
+import { TermPrinter } from "../../packages/bridge/src/people/record-terms.ts";
 import { eachOtp } from "../support/peers.ts";
 
 /** These are printed exactly as they are written. */

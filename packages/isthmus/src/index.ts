@@ -19,4 +19,4 @@ export {
   type StandbyState,
   type StandbyStatus,
   startStandby,
-} from "./standby.ts";
+} from "./run/standby.ts";

@@ -2,7 +2,7 @@ import { IsthmusError } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import type { Lease } from "../src/lease/lease.ts";
-import { startStandby } from "../src/standby.ts";
+import { startStandby } from "../src/run/standby.ts";
 
 /** A fake lease that the test grants and revokes. */
 class TestLease implements Lease {

@@ -6,11 +6,11 @@
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, encode, equals, Fun, Pid, Reference, type Term, TermReader, tuple } from "@isthmus/etf";
 import { mirrorName } from "../mirror/mirror-names.ts";
+import { elementsOf } from "../people/record-terms.ts";
 import { LOOPBACK_NAMES } from "../plan/people.ts";
 import { peekCall } from "../router/functions/peek-call.ts";
 import { readTuple } from "../router/read-tuple.ts";
 import type { Router } from "../router/router.ts";
-import { elementsOf } from "../sites/record-terms.ts";
 
 const [IO_REQUEST, IO_REPLY] = [atom("io_request"), atom("io_reply")];
 const [SETOPTS, EXPAND_FUN] = [atom("setopts"), atom("expand_fun")];

@@ -2,9 +2,9 @@
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Atom, atom, type Term } from "@isthmus/etf";
+import { stringOf } from "../people/record-terms.ts";
 import { CLUSTER_END, VERSION_REQUESTS } from "../plan/people.ts";
 import type { Router } from "../router/router.ts";
-import { stringOf } from "../sites/record-terms.ts";
 import type { Bridge } from "./bridge.ts";
 import { LaptopShells } from "./laptop-shells.ts";
 

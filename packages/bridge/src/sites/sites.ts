@@ -4,9 +4,9 @@ import type { OpenWire, TrunkLink, TrunkStatus } from "@isthmus/trunk";
 import { dialTrunk, startNatsListener, startWebSocketListener, TrunkAcceptor } from "@isthmus/trunk";
 import type { Clock, Logger } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
+import type { People } from "../people/people.ts";
 import { linkName } from "../plan/joined-clusters.ts";
 import type { TrunkOptions } from "../plan/trunk-options.ts";
-import type { People } from "./people.ts";
 import type { RemoteCluster } from "./remote-cluster.ts";
 
 /** Our site's name, and the logger and clock for its trunks. */

@@ -1,6 +1,6 @@
 import type { BridgeStatus } from "@isthmus/bridge";
-import type { RefusedReload } from "../reloads.ts";
-import type { StandbyStatus } from "../standby.ts";
+import type { RefusedReload } from "../run/reloads.ts";
+import type { StandbyStatus } from "../run/standby.ts";
 
 /** A certificate that the bridge presents to others. */
 export interface CertificateStatus {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { systemClock } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { loadConfig } from "../../src/config/config.ts";
-import { type Daemon, startDaemon } from "../../src/daemon.ts";
+import { type Daemon, startDaemon } from "../../src/run/daemon.ts";
 
 const cluster = (id: string, cookie = `${id}-cookie-12345`): string =>
   `  ${id}: { node: to_${id}@127.0.0.1, cookie: ${cookie}, listen: { host: 127.0.0.1 }, epmd: { register: false } }\n`;

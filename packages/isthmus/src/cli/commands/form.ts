@@ -6,7 +6,7 @@ import { type Formation, type FormationStatus, startFormation } from "../../form
 import { makePlan, type Plan } from "../../form/plan.ts";
 import { releaseCommand } from "../../form/release.ts";
 import { createLogger, printable } from "../../log.ts";
-import { Reloads } from "../../reloads.ts";
+import { Reloads } from "../../run/reloads.ts";
 import { EXIT } from "../exit-status.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
 import { shareLookups } from "../share-lookups.ts";

@@ -1,7 +1,7 @@
 import { type BridgeConfig, loadConfig } from "../../config/config.ts";
 import type { LoadOptions } from "../../config/load.ts";
 import type { Overrides } from "../../config/overrides.ts";
-import { type Daemon, startDaemon } from "../../daemon.ts";
+import { type Daemon, startDaemon } from "../../run/daemon.ts";
 import { raiseHeapGrowth } from "../heap-growth.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
 import { shareLookups } from "../share-lookups.ts";

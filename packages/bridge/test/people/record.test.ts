@@ -10,8 +10,8 @@ import { silentLogger } from "@isthmus/wire";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../epmd-client/test/support/tcp.ts";
 import { startBridge } from "../../src/index.ts";
+import { RecordFile } from "../../src/people/record-file.ts";
 import { laptopOptions } from "../../src/plan/people.ts";
-import { RecordFile } from "../../src/sites/record-file.ts";
 import { Loopback } from "../loopback.ts";
 
 const SHOP1 = "shop1@127.0.0.1";

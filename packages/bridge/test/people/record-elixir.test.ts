@@ -1,8 +1,8 @@
 // Each form of Elixir's syntax tree, as the record prints it. In test/attach/record.test.ts, a real Elixir parses such output.
 import { atom, type Term, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { elixirSource } from "../../src/sites/record-elixir.ts";
-import { TermPrinter } from "../../src/sites/record-terms.ts";
+import { elixirSource } from "../../src/people/record-elixir.ts";
+import { TermPrinter } from "../../src/people/record-terms.ts";
 
 const call = (name: string, ...args: Term[]) => tuple(atom(name), [], args);
 const remote = (module: Term, name: string, ...args: Term[]) =>

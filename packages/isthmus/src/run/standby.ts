@@ -9,7 +9,7 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
-import type { Lease } from "./lease/lease.ts";
+import type { Lease } from "../lease/lease.ts";
 
 /**
  * - `standby`: waiting for the lease.

@@ -12,18 +12,18 @@ import {
 } from "@isthmus/bridge";
 import { boundedLogger, type Clock, type Logger, systemClock } from "@isthmus/wire";
 import { TURN_MS } from "@isthmus/wire/internal";
-import { problemsOf } from "./admin/problems.ts";
-import { readiness } from "./admin/readiness.ts";
-import type { Admin } from "./admin/server.ts";
-import type { DaemonStatus } from "./admin/status.ts";
-import { type BridgeConfig, loadConfig } from "./config/config.ts";
-import { HeapRoom } from "./config/heap-room.ts";
-import type { LoadOptions } from "./config/load.ts";
-import { logWarnings } from "./config/problem.ts";
-import { withoutUndefined } from "./config/schema-types.ts";
+import { problemsOf } from "../admin/problems.ts";
+import { readiness } from "../admin/readiness.ts";
+import type { Admin } from "../admin/server.ts";
+import type { DaemonStatus } from "../admin/status.ts";
+import { type BridgeConfig, loadConfig } from "../config/config.ts";
+import { HeapRoom } from "../config/heap-room.ts";
+import type { LoadOptions } from "../config/load.ts";
+import { logWarnings } from "../config/problem.ts";
+import { withoutUndefined } from "../config/schema-types.ts";
+import { version } from "../version.ts";
 import { Reloads } from "./reloads.ts";
 import { type Active, type Standby, startStandby } from "./standby.ts";
-import { version } from "./version.ts";
 
 /** The heap that a bridge needs for each route. A reload cannot be stopped once it has begun to apply the routes. */
 const RUNNING_ROUTE_BYTES = 5000;
@@ -284,7 +284,7 @@ class RunningDaemon implements Daemon {
     this.#served = undefined;
     if (admin === undefined) return;
     // loaded on demand, so that a bridge without an admin server starts faster
-    const { startAdmin } = await import("./admin/server.ts");
+    const { startAdmin } = await import("../admin/server.ts");
     this.#admin = await startAdmin({
       ...admin,
       status: () => this.status(),

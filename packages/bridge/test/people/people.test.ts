@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { trunkError } from "@isthmus/trunk";
 import { silentLogger } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { FakeClock } from "../../../test/support/fake-clock.ts";
-import type { AnyBridgeOptions } from "../src/plan/options.ts";
-import { withPeople } from "../src/plan/people.ts";
-import { People } from "../src/sites/people.ts";
+import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { People } from "../../src/people/people.ts";
+import type { AnyBridgeOptions } from "../../src/plan/options.ts";
+import { withPeople } from "../../src/plan/people.ts";
 
 let folder: string;
 beforeEach(() => {

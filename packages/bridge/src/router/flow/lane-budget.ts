@@ -8,13 +8,13 @@ import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
 import type { Clock, Timer } from "@isthmus/wire";
 import { OWN_SHARE } from "../../plan/options.ts";
-import type { Hop } from "../flow/egress.ts";
-import { TICK_MS } from "../flow/pace.ts";
-import { Accounts, type Payer, payerOf } from "../flow/payer.ts";
-import type { Shares } from "../flow/shares.ts";
-import { TASK_BYTES, type Task } from "../flow/signal-queue.ts";
-import { THRESHOLDS } from "../flow/thresholds.ts";
-import type { Refusal } from "./limit.ts";
+import type { Refusal } from "../limits/limit.ts";
+import type { Hop } from "./egress.ts";
+import { TICK_MS } from "./pace.ts";
+import { Accounts, type Payer, payerOf } from "./payer.ts";
+import type { Shares } from "./shares.ts";
+import { TASK_BYTES, type Task } from "./signal-queue.ts";
+import { THRESHOLDS } from "./thresholds.ts";
 
 /** How many times the free space may be held by a process, by a flow, and by a flow when a light process adds to it. */
 const TIMES_FREE = { process: 5, flow: 6, light: 12 };
