@@ -28,7 +28,7 @@ async function javascript(text) {
   } catch {
     // not compiled before
   }
-  const { default: typescript } = await import("typescript");
+  const { default: typescript } = await import("typescript-6");
   const { outputText } = typescript.transpileModule(text.toString("utf8"), {
     compilerOptions: {
       module: typescript.ModuleKind.ESNext,

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
+import ts from "typescript-6";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const LEVELS = ["error", "warn", "info", "debug"];
