@@ -1,4 +1,5 @@
-// Measures all or some of the tables in docs/performance.md and bench/results.md, and writes them into those pages.
+// Measures all or some of the tables in docs/reference/performance.md and bench/results.md, and writes them
+// into those pages.
 // An HTML comment above each table names the program that measures it.
 //
 //   node bench/all.mjs [bridge codec ...] [--rounds 3] [--ms 600]
@@ -14,7 +15,7 @@ const given = process.argv.slice(2);
 const at = given.findIndex((one) => one.startsWith("--"));
 const [names, options] = at < 0 ? [given, []] : [given.slice(0, at), given.slice(at)];
 
-const parts = [`${root}docs/performance.md`, results].flatMap((page) =>
+const parts = [`${root}docs/reference/performance.md`, results].flatMap((page) =>
   Array.from(
     readFileSync(page, "utf8").matchAll(/<!-- node bench\/(\w+)\.mjs(.*?) -->/g),
     ([marker, name, own]) => ({ page, marker, name, own: own.split(" ").filter(Boolean) }),

@@ -1,4 +1,5 @@
-// Writes the table of docs/what-happens-when.md: a service gets 100 calls a second through a bridge while something fails. Build first.
+// Writes the table of docs/reference/guarantees.md: a service gets 100 calls a second through a bridge while
+// something fails. Build first.
 // Needs Linux with erl, mix, epmd, ip, nft and unshare. Everything runs in namespaces of its own.
 //
 //   node bench/what-happens-when.mjs [--rounds 3] [--only "rolling deploy"]
@@ -29,7 +30,7 @@ const { values } = parseArgs({
   options: { rounds: { type: "string", default: "3" }, only: { type: "string", default: "" } },
 });
 const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
-const PAGE = fileURLToPath(new URL("../docs/what-happens-when.md", import.meta.url));
+const PAGE = fileURLToPath(new URL("../docs/reference/guarantees.md", import.meta.url));
 const SECONDS = 1000;
 /** The timeout of each call. */
 const TIMEOUT_MS = 5 * SECONDS;

@@ -197,7 +197,7 @@ console.log(process.versions[runtime], sum);
   return [`on ${name} ${release} the packages ended with status ${status} and printed:\n${output}`];
 }
 
-/** Compiles a program as CommonJS, tests it with Jest as docs/runtimes.md says, and bundles the CLI into one file. */
+/** Compiles a program as CommonJS, tests it with Jest as docs/nodejs/call-elixir.md says, and bundles the CLI into one file. */
 async function useTools(folder, packages) {
   const app = join(folder, "app");
   const home = join(folder, "tools");
@@ -226,7 +226,7 @@ async function useTools(folder, packages) {
     ]);
   }
 
-  const guide = readFileSync(join(root, "docs", "runtimes.md"), "utf8");
+  const guide = readFileSync(join(root, "docs", "nodejs", "call-elixir.md"), "utf8");
   const config = JSON.parse(/```json\n(\{\s*"transform"[\s\S]*?)```/.exec(guide)[1]);
   const preset = JSON.stringify(config).replaceAll('"ts-jest"', JSON.stringify(tool("ts-jest")));
   writeFileSync(join(app, "jest.config.json"), preset);

@@ -1,4 +1,4 @@
-// `npm run pack`: builds the packages and packs them into the folder `packed`. See docs/install.md.
+// `npm run pack`: builds the packages and packs them into the folder `packed`. See docs/path/install.md.
 // It also writes the chart and the Mix package there, so that you can read them as they would be published.
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 # Generated from examples/form/config.exs by isthmus convert.
 # config.exs:20: &Shop.Dns.resolve/1 could not be evaluated.
-# Run "isthmus form FILE" next to the BEAM node. See docs/form.md in the isthmus package for the differences from libcluster.
+# Run "isthmus form FILE" next to the BEAM node. See docs/guides/form-a-cluster.md for the differences from libcluster.
 
 # The local BEAM node. An Elixir release sets these variables.
 node:

@@ -102,10 +102,7 @@ it.each(isNightly ? PAIRS : PAIRS.slice(0, 1))(
     const rows = SCENARIOS.map(({ title, why = "" }, i) =>
       [title, ...columns.map((column) => column[i]), why].join(" | ").trimEnd(),
     );
-    const page = readFileSync(
-      new URL("../../docs/reference/compared-with-one-cluster.md", import.meta.url),
-      "utf8",
-    );
+    const page = readFileSync(new URL("../../docs/guides/trusted-clusters.md", import.meta.url), "utf8");
     const [, table = ""] = page.split(/^\| what works in one cluster .*\n.*\n/m);
     const documented = table.split("\n\n")[0]!.split("\n");
     // pg of OTP 25 and 29 do not understand each other, in one cluster either

@@ -117,7 +117,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     title: "`supervisor:which_children/1`",
     code: "length(supervisor:which_children({kernel_sup, N})) > 0",
-    why: "`*` in a rule does not match OTP's own supervisors, but yours work",
+    why: "`*` in a rule does not match supervisors",
   },
   { title: "observer's functions", code: "is_list(rpc:call(N, observer_backend, sys_info, []))" },
   {

@@ -1,4 +1,5 @@
-// Follows docs/attach.md with real releases, real shells on terminals, and laptops in other network namespaces.
+// Follows docs/guides/remote-shell.md with real releases, real shells on terminals, and laptops in other
+// network namespaces.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

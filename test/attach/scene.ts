@@ -6,7 +6,7 @@ import { command } from "../support/bridge-command.ts";
 import { type Env, fromManual, type Machine, type Machines, prints } from "../support/machines.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 
-export const PAGE = "docs/attach.md";
+export const PAGE = "docs/guides/remote-shell.md";
 export const SECRETS = { alice: "alice-0123456789abcdef", bob: "bob:0123456789abcdef" };
 const COOKIE = "shop-cookie-0123456789";
 const URL = "wss://10.0.0.11:8443/trunk";

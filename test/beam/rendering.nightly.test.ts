@@ -1,4 +1,5 @@
-// Follows docs/rendering.md as a new user would. It installs React from npm, which is why it runs only at night.
+// Follows docs/nodejs/call-nodejs.md as a new user would. It installs React from npm, which is why it runs
+// only at night.
 import { mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +10,7 @@ import { requireOtp } from "../support/peers.ts";
 import { REPOSITORY, scratch, shell } from "./tools.ts";
 
 const NETWORK_SETTINGS = /^(npm_config_(registry|cafile)|NODE_EXTRA_CA_CERTS|(https?|no)_proxy)$/i;
-const block = (start) => fromManual("docs/rendering.md", start);
+const block = (start) => fromManual("docs/nodejs/call-nodejs.md", start);
 
 it("the rendering guide leads from mix new to a passing test and a release from a second checkout", {
   timeout: 600_000,

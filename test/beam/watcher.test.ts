@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { root } from "../support/pages.ts";
 
-it("the watcher of docs/rendering.md finds Phoenix's packages, and rebuilds both bundles", async () => {
+it("the watcher of docs/nodejs/call-nodejs.md finds Phoenix's packages, and rebuilds both bundles", async () => {
   const shop = mkdtempSync(join(tmpdir(), "isthmus-watcher-"));
   onTestFinished(() => rmSync(shop, { recursive: true }));
   const write = (path, text) => {
@@ -14,7 +14,7 @@ it("the watcher of docs/rendering.md finds Phoenix's packages, and rebuilds both
     writeFileSync(join(shop, path), text);
   };
   const read = (path) => readFileSync(join(shop, path), "utf8");
-  const page = readFileSync(join(root, "docs/rendering.md"), "utf8");
+  const page = readFileSync(join(root, "docs/nodejs/call-nodejs.md"), "utf8");
   write("assets/watch.mjs", /\/\/ assets\/watch\.mjs\n(.*?)```/s.exec(page)[1]);
   write("deps/phoenix/index.js", 'console.log("from deps");');
   write("assets/js/cart.jsx", 'console.log("old cart");');

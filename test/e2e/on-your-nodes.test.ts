@@ -1,11 +1,12 @@
-// Compares docs/on-your-nodes.md with what a real node sees while a bridge uses every feature, and with the source.
+// Compares docs/reference/on-your-nodes.md with what a real node sees while a bridge uses every feature, and
+// with the source.
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { member, startScope } from "../support/group-clusters.ts";
 import { root } from "../support/pages.ts";
 import { BRIDGE, startTwoClusters } from "../support/two-clusters.ts";
 
-const page = readFileSync(`${root}docs/on-your-nodes.md`, "utf8");
+const page = readFileSync(`${root}docs/reference/on-your-nodes.md`, "utf8");
 const documented = new Set(Array.from(page.matchAll(/`(\w+:\w+\/\d)`/g), ([, mfa]) => mfa));
 /** These need a second bridge or a fault, or run inside another function. The second test finds the direct calls in the source. */
 const UNSEEN = [

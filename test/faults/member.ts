@@ -10,8 +10,8 @@ import { Checker, sumOf, type Wrong } from "./checker.ts";
 export const TICK_SECONDS = 4;
 
 /**
- * TCP_USER_TIMEOUT, as docs/what-happens-when.md advises: a BEAM whose socket to a hidden node is full waits
- * until the socket has taken a tick before it looks whether the node is alive.
+ * TCP_USER_TIMEOUT, as docs/reference/guarantees.md advises: a BEAM whose socket to a hidden node is full
+ * waits until the socket has taken a tick before it looks whether the node is alive.
  */
 const USER_TIMEOUT = `[{raw,6,18,<<${TICK_SECONDS * 1_500}:32/native>>}]`;
 

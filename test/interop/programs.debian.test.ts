@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
@@ -7,6 +7,7 @@ import { type Consul, startConsul } from "../support/consul.ts";
 import { ElixirNodes } from "../support/elixir-node.ts";
 import { freePort } from "../support/epmd.ts";
 import { type Nats, startNats } from "../support/nats.ts";
+import { pagesIn } from "../support/pages.ts";
 
 /** Nodes of programs that do not close them. */
 const started = vi.hoisted((): HiddenNode[] => []);
@@ -24,6 +25,8 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** A page whose programs run here, one after the other. */
 interface Scene {
+  /** The heading of the only section to run, if the rest of the page has tests of its own. */
+  readonly section?: string;
   /** What the page leaves to its reader. */
   readonly before?: string;
   /** Other texts for what is not here. */
@@ -35,10 +38,10 @@ interface Scene {
 const example = async () => ({ "isthmus.yaml": `${root}examples/groups/isthmus.yaml` });
 
 const SCENES: Readonly<Record<string, Scene>> = {
-  "docs/javascript-node.md": { printed: ['{hello, <<"all">>}'] },
+  "packages/core/README.md": { section: "Process groups: `pg`", printed: ['{hello, <<"all">>}'] },
   "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
   "packages/isthmus/README.md": { instead: example },
-  "docs/high-availability.md": {
+  "docs/guides/trusted-clusters.md": {
     before: `const [url, token, stop] = [process.env.CONSUL_URL, process.env.CONSUL_TOKEN, () => undefined];
 const start = () => console.log("started");`,
     instead: async () => ({
@@ -47,7 +50,10 @@ const start = () => console.log("started");`,
     }),
     printed: ["started"],
   },
-  "packages/isthmus/docs/types.md": { instead: async () => ({ "process.env.SHOP_COOKIE": '"biscuit"' }) },
+  "docs/nodejs/client-guide.md": {
+    section: "Types from `@spec`",
+    instead: async () => ({ "process.env.SHOP_COOKIE": '"biscuit"' }),
+  },
   "packages/trunk/README.md": {
     before: `const [secret, token] = ["sixteen bytes or more", "t"];`,
     instead: async () => ({
@@ -64,7 +70,7 @@ const start = () => console.log("started");`,
 
 /** Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance. */
 const ELSEWHERE =
-  /^README|^docs\/(discovery|install|rendering|runtimes|web-servers)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+  /^README|^docs\/(guides\/discovery|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 
 let nodes: ElixirNodes;
 let consul: Consul;
@@ -87,8 +93,11 @@ afterAll(async () => {
   await nodes?.stop();
 });
 
-const programsOf = (page: string): string[] =>
-  Array.from(readFileSync(root + page, "utf8").matchAll(/```[jt]s\n([\s\S]*?)```/g), ([, text]) => text!);
+function programsOf(page: string, section?: string): string[] {
+  const whole = readFileSync(root + page, "utf8");
+  const text = section === undefined ? whole : whole.split(`\n## ${section}\n`)[1]!.split("\n## ")[0]!;
+  return Array.from(text.matchAll(/```(?:js|ts|typescript)\n([\s\S]*?)```/g), ([, program]) => program!);
+}
 
 /** The programs of a page as one: each sees the names of those before it. */
 function joined(programs: readonly string[]): string {
@@ -104,8 +113,9 @@ function joined(programs: readonly string[]): string {
   return `${scopes.join("{\n")}${"}".repeat(scopes.length - 1)}\nexport {};\n`;
 }
 
-it.each(Object.entries(SCENES))("the programs of %s run", async (page, { before, instead, printed = [] }) => {
-  let text = joined([before ?? "", ...programsOf(page)]);
+it.each(Object.entries(SCENES))("the programs of %s run", async (page, scene) => {
+  const { section, before, instead, printed = [] } = scene;
+  let text = joined([before ?? "", ...programsOf(page, section)]);
   for (const [written, here] of Object.entries((await instead?.()) ?? {}))
     text = text.replaceAll(written, here);
   text = text.replaceAll(/10\.0\.0\.\d+/g, "127.0.0.1").replaceAll('cookie: "secret"', 'cookie: "biscuit"');
@@ -124,13 +134,8 @@ it.each(Object.entries(SCENES))("the programs of %s run", async (page, { before,
 });
 
 it("every page with programs is tested", () => {
-  const packages = readdirSync(`${root}packages`).flatMap((name) => [
-    `packages/${name}/`,
-    `packages/${name}/docs/`,
-  ]);
-  const pages = ["", "docs/", ...packages]
-    .filter((folder) => existsSync(root + folder))
-    .flatMap((folder) => readdirSync(root + folder).map((name) => folder + name))
-    .filter((page) => page.endsWith(".md") && programsOf(page).length > 0);
+  const pages = pagesIn("").filter(
+    (page) => /^(README|docs|packages)/.test(page) && programsOf(page).length > 0,
+  );
   expect(pages.filter((page) => !(page in SCENES) && !ELSEWHERE.test(page))).toEqual([]);
 });

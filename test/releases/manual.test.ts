@@ -7,10 +7,10 @@ import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } 
 import { describeNetwork } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 
-const PRODUCTION = "docs/production.md";
-const NODES = "docs/compatibility.md";
-const FORM = "packages/isthmus/docs/form.md";
-const ELIXIR = "deploy/elixir/README.md";
+const PRODUCTION = "docs/guides/other-deployments.md";
+const NODES = "docs/reference/compatibility.md";
+const FORM = "docs/guides/form-a-cluster.md";
+const ELIXIR = "docs/guides/other-deployments.md";
 
 // a Kubernetes Secret that was made with `echo` ends in a newline
 const COOKIES = { SHOP_COOKIE: "shop-cookie-0123456789", BILLING_COOKIE: "billing-cookie-0123456789\n" };

@@ -1,4 +1,4 @@
-// A Node.js program with a cookie of its own, behind the strict bridge of docs/web-servers.md.
+// A Node.js program with a cookie of its own, behind the strict bridge of docs/nodejs/call-elixir.md.
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { start } from "../support/bridge-command.ts";

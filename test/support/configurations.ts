@@ -34,7 +34,7 @@ function clustersOf(text: string): string {
 /** Whatever is not recognized counts as a part of a bridge's file, so a misspelled key cannot hide a block from the tests. */
 function complete(text: string, place: string): Example[] {
   const has = (key: string): boolean => new RegExp(`^${key}:`, "m").test(text);
-  const isForKubernetes = has("apiVersion") || has("env");
+  const isForKubernetes = has("apiVersion") || has("env") || has("replicas");
   if (isForKubernetes) return [];
   if (has("strategy"))
     return [{ place, kind: "form", text: `${NODE}topologies:\n  x:\n${text.replace(/^/gm, "    ")}` }];
@@ -49,9 +49,11 @@ export const examples: Example[] = pagesIn("").flatMap((page) => {
   );
 });
 
+const FIXED_VALUES: Record<string, string> = { INSTANCE: "4391", RELEASE_NODE: "app@10.0.0.5" };
+
 /** A value for every environment variable that the examples use, except those that have defaults. */
 export const env: Record<string, string> = Object.fromEntries(
   examples
     .flatMap(({ text }) => Array.from(text.matchAll(/\$\{(\w+)\}/g), ([, name]) => name!))
-    .map((name, i) => [name, name.endsWith("_NODE") ? "app@10.0.0.5" : `v${SECRET}${i}`]),
+    .map((name, i) => [name, FIXED_VALUES[name] ?? `v${SECRET}${i}`]),
 );

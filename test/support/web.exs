@@ -1,4 +1,4 @@
-# The Elixir side of docs/web-servers.md and docs/runtimes.md.
+# The Elixir side of docs/nodejs/call-elixir.md and docs/nodejs/call-elixir.md.
 Code.eval_file("../groups/elixir/pubsub.exs", __DIR__)
 Code.compile_file("../../deploy/elixir/isthmus_worker.ex", __DIR__)
 

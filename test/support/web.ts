@@ -1,4 +1,4 @@
-// The bridge of docs/web-servers.md, started with the command, and the Elixir node behind it.
+// The bridge of docs/nodejs/call-elixir.md, started with the command, and the Elixir node behind it.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { BridgeCommands, type RunningBridge } from "./bridge-command.ts";
@@ -7,7 +7,7 @@ import { until } from "./until.ts";
 
 export const SHOP = "shop1@127.0.0.1";
 export const WEB_COOKIE = "the-cookie-of-the-web";
-export const PAGE = readFileSync(new URL("../../docs/web-servers.md", import.meta.url), "utf8");
+export const PAGE = readFileSync(new URL("../../docs/nodejs/call-elixir.md", import.meta.url), "utf8");
 export const FILE = /```yaml\n([\s\S]*?)```/.exec(PAGE)![1]!;
 
 export class Web {

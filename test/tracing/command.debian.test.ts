@@ -1,4 +1,5 @@
-// `isthmus run` with tracing, as an operator sees it. With ISTHMUS_SCREENSHOT=1 it makes the picture of docs/tracing.md again.
+// `isthmus run` with tracing, as an operator sees it. With ISTHMUS_SCREENSHOT=1 it makes the picture of
+// docs/guides/tracing.md again.
 import { writeFileSync } from "node:fs";
 import { chromium } from "playwright-core";
 import { afterAll, expect, it } from "vitest";

@@ -15,7 +15,7 @@ const tracing = async (text: string, env = {}, more = {}) =>
   (await parse(`tracing: ${text}`, env, more)).tracing!;
 
 it("reads the example of the manual", async () => {
-  const page = readFileSync(new URL("../../../docs/tracing.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/guides/tracing.md", import.meta.url), "utf8");
   const config = await parse(/```yaml\n(.*?)```/s.exec(page)![1]!, { COLLECTOR_KEY: "hush" });
   expect(config.tracing).toMatchObject({
     sample: 0.01,

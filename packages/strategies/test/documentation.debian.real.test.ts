@@ -6,7 +6,7 @@ import { type Epmd, startEpmd } from "../../../test/support/epmd.ts";
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const program = /```ts\n([\s\S]*?)```/.exec(read("../README.md"))?.[1] as string;
 const modules = Array.from(
-  read("../../../docs/discovery.md").matchAll(/```js\n([\s\S]*?)```/g),
+  read("../../../docs/guides/discovery.md").matchAll(/```js\n([\s\S]*?)```/g),
   ([, code]) => code!,
 );
 

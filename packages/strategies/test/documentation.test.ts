@@ -6,7 +6,7 @@ import { loadStrategy, STRATEGY_NAMES } from "../src/registry.ts";
 import { jsonService, Reply } from "./support/json-service.ts";
 import { runStrategy } from "./support/run-strategy.ts";
 
-const page = readFileSync(new URL("../../../docs/discovery.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../docs/guides/discovery.md", import.meta.url), "utf8");
 const examples = Array.from(page.matchAll(/```yaml\n(strategy: [\s\S]*?)```/g), ([, text]) =>
   parse(text!.replaceAll(/\$\{\w+\}/g, "token")),
 );

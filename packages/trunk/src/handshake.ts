@@ -1,5 +1,5 @@
-// The two sides of the handshake, as state machines without I/O. docs/trunk-protocol.md shows the message sequence, and
-// run-handshake.ts runs either side over a connection.
+// The two sides of the handshake, as state machines without I/O. docs/contributing/trunk-protocol.md shows
+// the message sequence, and run-handshake.ts runs either side over a connection.
 
 import { randomBytes } from "node:crypto";
 import {

@@ -1,4 +1,4 @@
-// The constants and message types of the trunk protocol, which docs/trunk-protocol.md describes.
+// The constants and message types of the trunk protocol, which docs/contributing/trunk-protocol.md describes.
 
 /**
  * A protocol version. Different major versions are incompatible, and a higher minor version only adds

@@ -1,4 +1,4 @@
-// Single examples of the guarantees in docs/guarantees.md. The simulator looks for the races.
+// Single examples of the guarantees in docs/reference/guarantees.md. The simulator looks for the races.
 import { type Down, startPg } from "@isthmus/core";
 import { atom, encode, type Pid, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";

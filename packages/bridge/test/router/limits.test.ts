@@ -73,6 +73,6 @@ it("the manual's table is the list of limits", () => {
   const rows = Object.entries(LIMITS).map(
     ([name, one]) => `| \`${name}\` | ${one.counts} | ${one.maximum} |`,
   );
-  const page = readFileSync(new URL("../../../../docs/operations.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../docs/reference/guarantees.md", import.meta.url), "utf8");
   expect(/\| limit \| counts .*\n.*\n((?:\|.*\n)+)/.exec(page)?.[1]).toBe(`${rows.join("\n")}\n`);
 });

@@ -1,4 +1,5 @@
-// The words that `@isthmus/client` and the bridge share. docs/reference/client-protocol.md describes the protocol.
+// The words that `@isthmus/client` and the bridge share. docs/contributing/client-protocol.md describes the
+// protocol.
 
 /** The version, and the sizes on which both sides must agree. */
 export const CLIENT_PROTOCOL = { version: 1, tokenBytes: 16, topicsPerMessage: 1000 } as const;

@@ -139,7 +139,7 @@ export function strategiesPage(): string {
   });
   return `# Options of the strategies
 
-These options go under a topology's \`config\` key. In JavaScript, the option names are in camelCase. An unknown option is an error. [Discovery](../discovery.md) has examples.
+These options go under a topology's \`config\` key. In JavaScript, the option names are in camelCase. An unknown option is an error. [Discovery](../guides/discovery.md) has examples.
 
 An entry that starts with "As" lists options that have the same meaning and default as in another strategy. Any differences, including alternative names, are in parentheses.
 

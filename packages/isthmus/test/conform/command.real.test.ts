@@ -53,7 +53,7 @@ const launch = (line: string, cookie = "biscuit") =>
 
 const conform = (line: string, cookie?: string) => launch(line, cookie).ended;
 
-const page = readFileSync(new URL("../../docs/conform.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../docs/contributing/conform.md", import.meta.url), "utf8");
 
 it.each([...page.matchAll(/^isthmus conform (.*)/gm)].map(([, line]) => line!))(
   "the manual: %s",
