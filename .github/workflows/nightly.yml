@@ -18,7 +18,7 @@ jobs:
     container:
       image: debian:12
       # Without an init process, an orphan that has exited would still look alive.
-      options: --privileged --init
+      options: --privileged --init --ulimit core=-1
     timeout-minutes: 120
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils
@@ -36,6 +36,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # The core file of a crashed node is uploaded with the reports.
+      - run: echo "$GITHUB_WORKSPACE/.test-cache/reports/core.%e.%p" > /proc/sys/kernel/core_pattern
       - run: npm test -- --nightly=${{ matrix.part }}
       - if: always()
         uses: actions/upload-artifact@v7
