@@ -1,6 +1,7 @@
 // One history of a pool. It begins like any other, with the same workload and faults. Then the bridges carry steady calls and
 // broadcasts while they are upgraded, scaled down, crash or freeze. An orderly stop may cost nothing. A crash or a freeze may cost what
-// was sent within the promised time.
+// was sent within the promised time. An operator may also stop a bridge before another one is ready. That may lose
+// traffic, but no broadcast may ever arrive twice.
 import { atom, tuple } from "@isthmus/etf";
 import type { Beam } from "./beam.ts";
 import { nodesOf } from "./expected.ts";
@@ -14,6 +15,10 @@ import { GROUP, Worker } from "./workload.ts";
 import { World } from "./world.ts";
 
 const ORDERS = atom("orders");
+/** A bridge whose connections were cut several times stays off the list for up to 30 s. */
+const READY_MS = 50_000;
+/** The manual says that a hold ends when the other bridge has not done better for ten minutes. */
+const HOLD_MS = 10 * 60_000;
 
 export class PoolWorld extends World {
   /** The periods in which calls may fail and broadcasts may be lost. */
@@ -43,13 +48,13 @@ export class PoolWorld extends World {
     await this.#untilReady();
     // The promised times assume a network without delays of its own.
     network.jitter = 0;
-    this.#isWorking = true;
-    for (const beam of this.#callers()) this.#work(beam);
+    this.#startWork();
     for (let i = random.int(1, 2); i > 0; i--) {
       await runFor(random.pick([0, 0, 300]) * random.next());
       await this.#disturb(random.pick(["upgrade", "upgrade", "scale down", "crash", "freeze"]));
     }
     await runFor(100);
+    if (random.chance(0.5)) await this.#stopWithoutWaiting();
     this.#isWorking = false;
     await this.settle();
     for (const { at, rule, by, problem } of this.#steady)
@@ -86,6 +91,36 @@ export class PoolWorld extends World {
     await this.#untilReady();
   }
 
+  /** Stops all other bridges of the callers' site while one bridge starts or reconnects. */
+  async #stopWithoutWaiting(): Promise<void> {
+    const replicas = this.replicas.filter(({ clusters }) => clusters.includes("shop"));
+    const returning = random.pick(replicas);
+    const others = replicas.filter((replica) => replica !== returning);
+    const event = random.pick(["starts", "reconnects"]);
+    // Calls that are still in flight belong to the earlier events, which excuse less.
+    this.#isWorking = false;
+    await runFor(300);
+    this.#excused.push([now, Infinity]);
+    this.#startWork();
+
+    this.history.fault("bridge", `the others stop while ${returning.label} ${event}`);
+    if (event === "starts") await complete(returning.crash());
+    else returning.disconnect();
+
+    const stops = others.map(async ({ bridge }) => {
+      await sleep(300 * random.next());
+      await bridge.drain(10_000);
+      await bridge.close();
+    });
+    await runFor(20 + 300 * random.next());
+    if (event === "starts") await complete(returning.start());
+    await complete(Promise.all(stops));
+
+    this.#isWorking = false;
+    for (const replica of others) await complete(replica.start());
+    await this.#untilReady();
+  }
+
   /** A caller that has read the list earlier keeps using a bridge for a while after that bridge has begun to stop. */
   #straggle({ index }: Replica): void {
     const beam = random.pick(this.#callers());
@@ -100,7 +135,7 @@ export class PoolWorld extends World {
 
   async #drain(replica: Replica, delay: number): Promise<void> {
     const { bridge, clusters } = replica;
-    await new Promise<void>((resolve) => after(delay, resolve));
+    await sleep(delay);
     if (clusters.includes("shop") && random.chance(0.3)) this.#straggle(replica);
     const since = now;
     await bridge.drain(10_000);
@@ -118,15 +153,15 @@ export class PoolWorld extends World {
     const isListed = (beam: Beam): boolean =>
       this.#bridgesFor(beam).length === this.topology.size &&
       (this.otp.get(beam).scopes.pg.members(GROUP).length > 0 || this.members().length === 0);
-    // A bridge whose connections were cut several times stays off the list for up to 30 s.
-    const end = now + 50_000;
-    // If a server moves to a worse priority while a bridge starts, that bridge's hold lasts for ten minutes.
     const isHeld = ({ bridge }: Replica): boolean =>
       bridge.status().pool.clusters.some(({ unready }) => unready?.includes("only at priority"));
+
+    const since = now;
     while (!(this.#callers().every(isListed) && this.replicas.every(isReady))) {
-      if (now > end && (now > end + 600_000 || !this.replicas.some(isHeld)))
-        throw new Error("The pool did not become ready.");
-      await runFor(now > end ? 5000 : 25);
+      // A bridge is held if a server moved to a worse priority while it started. That was before this wait.
+      const allowedMs = this.replicas.some(isHeld) ? HOLD_MS : READY_MS;
+      if (now - since > allowedMs) throw new Error("The pool did not become ready.");
+      await runFor(now - since > READY_MS ? 5000 : 25);
     }
   }
 
@@ -146,6 +181,11 @@ export class PoolWorld extends World {
 
   #bridgesFor(caller: Beam) {
     return this.otp.get(caller).scopes.isthmus?.members(this.#name(caller).group) ?? [];
+  }
+
+  #startWork(): void {
+    this.#isWorking = true;
+    for (const beam of this.#callers()) this.#work(beam);
   }
 
   /** Every few milliseconds, a new process broadcasts and then makes a call through one of the listed bridges. */
@@ -171,6 +211,10 @@ export class PoolWorld extends World {
     const outcome = () => (call === undefined ? "an empty list" : (call.end?.how ?? "no answer"));
     expect("no failed call", () => (outcome() === "answered" ? undefined : `a call ended with ${outcome()}`));
   }
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => after(ms, resolve));
 }
 
 /** A connection that delivers nothing for a while looks like a frozen bridge. */

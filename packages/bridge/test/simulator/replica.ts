@@ -62,9 +62,14 @@ export class Replica {
 
   /** Stops the bridge without a word to anyone. Its connections are gone first, so that closing it sends nothing. */
   crash(): Promise<void> {
-    for (const end of this.#ends()) end.cut();
+    this.disconnect();
     for (const name of this.#names) network.frozen.delete(name);
     return this.bridge.close();
+  }
+
+  /** Resets all of the bridge's connections. */
+  disconnect(): void {
+    for (const end of this.#ends()) end.cut();
   }
 
   /** Lets nothing pass on the bridge's connections until it stops, as if it had frozen. */
