@@ -24,8 +24,12 @@ export async function call(
 }
 
 /** @returns undefined if the answer cannot be read, which happens when processes have joined the group thousands of times */
-export async function membersOf(node: NodeWatcher, group: Term): Promise<Pid[] | undefined> {
-  const answer = await node.ask("pg", "get_members", [LIST_SCOPE, group], Infinity);
+export async function membersOf(
+  node: NodeWatcher,
+  group: Term,
+  scope: Atom = LIST_SCOPE,
+): Promise<Pid[] | undefined> {
+  const answer = await node.ask("pg", "get_members", [scope, group], Infinity);
   if (answer.kind === "none" && answer.cause === "unreadable") return undefined;
   return listIn(answered(answer)).filter((member) => member instanceof Pid);
 }

@@ -157,6 +157,11 @@ it.each([
   ["possible", { timesBeaten: 1, holdsSeat: true }, true],
   ["possible", { timesBeaten: 1, holdsSeat: true, missesNodes: () => true }, false],
   ["possible", { timesBeaten: 2, holdsSeat: true }, false],
+  ["possible", { timesBeaten: 2, holdsSeat: true, beatenForMs: 0 }, false],
+  ["possible", { timesBeaten: 2, holdsSeat: true, servesClients: true, beatenForMs: 4999 }, true],
+  ["possible", { timesBeaten: 2, holdsSeat: true, servesClients: true, beatenForMs: 5000 }, false],
+  ["possible", { timesBeaten: 2, servesClients: true, beatenForMs: 0 }, false],
+  ["impossible", { timesBeaten: 0, holdsSeat: true, servesClients: true, beatenForMs: 0 }, false],
 ])("wanting the seat while delivery is %s, with %j", (delivery, facts, expected) => {
   expect(wantsSeat({ delivery, holdsSeat: false, missesNodes: () => false, ...facts })).toBe(expected);
 });

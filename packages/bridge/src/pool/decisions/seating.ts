@@ -2,6 +2,12 @@
 // the node's seat does (see `seat.ts`).
 
 /**
+ * Moving a seat gives every client a gap. The holder also notices a paused client before the other bridges do,
+ * because only the holder writes events to it. So it keeps the seat for this long, although it seems to be worse.
+ */
+const CLIENT_PAUSE_MS = 5000;
+
+/**
  * Whether a broadcast would reach the members' cluster. `silent` means that all of the scope's nodes there have stopped
  * answering. `impossible` means that the scope has no nodes there, or that this bridge or the other site's is stopping.
  */
@@ -15,12 +21,18 @@ export interface Seating {
   readonly isOutscored: boolean;
   /** In how many readings in a row another bridge has reached more subscribing nodes. */
   readonly timesBeaten: number;
+  readonly beatenForMs: number;
+  /** Whether the subscribers are in a cluster with `clients: true`. */
+  readonly servesClients: boolean;
   /** Whether we know of a node that may subscribe, and that we do not reach. */
   missesNodes(): boolean;
 }
 
-export function wantsSeat({ delivery, holdsSeat, isOutscored, timesBeaten, missesNodes }: Seating): boolean {
+export function wantsSeat(seating: Seating): boolean {
+  const { delivery, holdsSeat, isOutscored, timesBeaten, beatenForMs, servesClients, missesNodes } = seating;
   if (delivery === "impossible" || (delivery === "silent" && isOutscored)) return false;
+  if (holdsSeat && servesClients && beatenForMs < CLIENT_PAUSE_MS) return true;
+
   // Bridges learn of a new subscriber at slightly different times, which is no reason to move a seat.
   return timesBeaten === 0 || (timesBeaten === 1 && holdsSeat && !missesNodes());
 }
