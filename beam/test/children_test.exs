@@ -25,6 +25,37 @@ defmodule Isthmus.ChildrenTest do
     assert log =~ "bridge@nowhere has not connected" and log =~ "serves [Orders]"
   end
 
+  test "the waiting children return at once on a node without a name" do
+    code = """
+    children = [
+      {Isthmus.AwaitBridge, node: :bridge@nowhere, timeout: :infinity},
+      {Isthmus.Pool, await: [Orders], timeout: :infinity},
+      :isthmus_pool.child_spec([:orders], :infinity)
+    ]
+
+    Task.await(Task.async(fn -> {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end), 60_000)
+    """
+
+    assert {_, 0} = System.cmd("elixir", ["-pa", Application.app_dir(:isthmus_beam, "ebin"), "-e", code])
+  end
+
+  for helper <- [Isthmus.Pool, :isthmus_pool] do
+    test "#{inspect(helper)} says once why many calls never left the node" do
+      if Process.whereis(:isthmus_pool_warned), do: Process.unregister(:isthmus_pool_warned)
+      call = fn _ -> catch_exit(unquote(helper).call(:invoices, :create, [1])) end
+
+      log =
+        capture_log(fn ->
+          reasons = 1..200 |> Task.async_stream(call, max_concurrency: 200, timeout: :infinity) |> Enum.uniq()
+          assert reasons == [ok: {:noproc, {:function, :invoices, :create, 1}}]
+        end)
+
+      assert [_, warning] = String.split(log, "No Isthmus bridge serves")
+      assert warning =~ "create/1"
+      assert warning =~ if(Node.alive?(), do: "No bridge has found this node", else: "This node has no name")
+    end
+  end
+
   test "both helpers for pools of bridges find a listed bridge" do
     assert catch_exit(Isthmus.Pool.via_bridge(Orders)) == {:noproc, Orders}
     start_supervised!(%{id: :pg, start: {:pg, :start_link, [:isthmus]}})

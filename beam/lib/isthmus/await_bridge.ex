@@ -1,7 +1,8 @@
 defmodule Isthmus.AwaitBridge do
   @moduledoc """
   A child that delays the children after it until a bridge has connected to this node. After the timeout, which is
-  30 seconds by default, it logs a warning and lets them start.
+  30 seconds by default, it logs a warning and lets them start. It does not wait on a node without a name, as under
+  `mix test`, because no bridge can connect to such a node.
 
       {Isthmus.AwaitBridge, :"to_billing@10.0.0.5"}
       {Isthmus.AwaitBridge, node: :"to_billing@10.0.0.5", timeout: 10_000}
@@ -28,7 +29,7 @@ defmodule Isthmus.AwaitBridge do
       bridge in Node.list(:connected) ->
         :ignore
 
-      timeout != :infinity and timeout <= 0 ->
+      not Node.alive?() or (timeout != :infinity and timeout <= 0) ->
         Logger.warning("Starting although the Isthmus bridge #{bridge} has not connected")
         :ignore
 

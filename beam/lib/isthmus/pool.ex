@@ -8,8 +8,14 @@ defmodule Isthmus.Pool do
   Call these functions for every request instead of keeping their result, because bridges come and go. A process gets the same
   bridge for as long as that bridge is listed, so its messages stay in order. The choice is kept in the process dictionary.
 
+  If no bridge can take a request, this module logs a warning that says why, at most once a minute on each node.
+
   The bridges start the `:pg` scope `:isthmus` on your nodes. Do not start it yourself.
   """
+
+  # While a process has this name, no further warning is logged. The module has no other place to keep state.
+  @warned :isthmus_pool_warned
+  @quiet_ms 60_000
 
   @typedoc """
   An exported name or function, a module with exported functions, or a cluster whose names are exported by a pattern.
@@ -62,6 +68,7 @@ defmodule Isthmus.Pool do
         last
 
       nodes == [] ->
+        warn_unserved(service)
         exit({:noproc, service})
 
       true ->
@@ -88,7 +95,8 @@ defmodule Isthmus.Pool do
 
   @doc """
   A child that delays the children after it until bridges serve all services. After the timeout, which is 30 seconds by default,
-  it logs a warning and lets them start.
+  it logs a warning and lets them start. It does not wait on a node without a name, as under `mix test`,
+  because no bridge can connect to such a node.
 
       {Isthmus.Pool, await: [MyApp.Orders, {:module, Billing.Invoices}], timeout: 10_000}
   """
@@ -100,10 +108,66 @@ defmodule Isthmus.Pool do
 
   @doc false
   def wait(services, timeout) do
-    missing = missing(services, timeout)
+    missing = missing(services, if(Node.alive?(), do: timeout, else: 0))
     if missing != [], do: :logger.warning("Starting although no Isthmus bridge serves #{inspect(missing)}")
     :ignore
   end
+
+  @spec warn_unserved(service()) :: :ok
+  defp warn_unserved(service) do
+    case start_quiet_period() do
+      :started -> :logger.warning("No Isthmus bridge serves #{describe(service)}. #{cause(service)}")
+      :running -> :ok
+    end
+  end
+
+  @spec start_quiet_period() :: :started | :running
+  defp start_quiet_period do
+    if Process.whereis(@warned), do: :running, else: register_timer(spawn(:timer, :sleep, [@quiet_ms]))
+  end
+
+  @spec register_timer(pid()) :: :started | :running
+  defp register_timer(timer) do
+    Process.register(timer, @warned)
+    :started
+  rescue
+    # Another caller was faster.
+    ArgumentError ->
+      Process.exit(timer, :kill)
+      :running
+  end
+
+  @spec describe(service()) :: String.t()
+  defp describe({:function, module, function, arity}) when is_atom(module) and is_integer(arity),
+    do: Exception.format_mfa(module, function, arity)
+
+  defp describe(service), do: inspect(service)
+
+  @spec cause(service()) :: String.t()
+  defp cause(service) do
+    arities = served_arities(service)
+
+    cond do
+      not Node.alive?() ->
+        "This node has no name, so no bridge can connect to it."
+
+      members({:isthmus, :bridges}) == [] ->
+        "No bridge has found this node. Check that a bridge with `pool` is running, " <>
+          "and that its `discovery` lists #{node()}. `isthmus status` shows failed connections."
+
+      arities != [] ->
+        "The bridges serve this function only with arity #{Enum.join(arities, " or ")}."
+
+      true ->
+        "Either no route exports it, or none of its nodes is ready. `isthmus status` lists the routes and their nodes."
+    end
+  end
+
+  @spec served_arities(service()) :: [arity()]
+  defp served_arities({:function, module, function, _}),
+    do: Enum.filter(0..255, &(members({:isthmus, :function, module, function, &1}) != []))
+
+  defp served_arities(_service), do: []
 
   defp missing(services, timeout) do
     missing = Enum.reject(services, &served?/1)
