@@ -2,7 +2,7 @@ import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { connectToHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import { detached, isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
+import { detached, isNodeJs, limitAdvice, warnOfLimits, dialWithin } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 
 /** Address for an outgoing connection. */
@@ -19,7 +19,7 @@ export interface DialTarget {
 export function openSocket(target: DialTarget): Promise<Socket> {
   const { host, port, node, timeoutMs, signal } = target;
   return new Promise((resolve, reject) => {
-    const socket = connectToHost({ host, port, noDelay: true, keepAlive: true });
+    const socket = connectToHost({ ...dialWithin(timeoutMs), host, port, noDelay: true, keepAlive: true });
     const settle = (error: unknown): void => {
       clearTimeout(timer);
       signal.removeEventListener("abort", onAbort);

@@ -13,7 +13,7 @@ import {
 import { register } from "@isthmus/epmd-client";
 import type { Term } from "@isthmus/etf";
 import { parseNodeName } from "@isthmus/wire";
-import { DIAL_OPTIONS, nameCauses } from "@isthmus/wire/internal";
+import { dialWithin, nameCauses } from "@isthmus/wire/internal";
 import { type Identity, initiate, type Local } from "./handshake.ts";
 import { expectSame, NotAsked, Peer, pidIn, same } from "./peer.ts";
 import { HEADER_FLAGS } from "./signals.ts";
@@ -72,7 +72,7 @@ export function homeFor(node: string, { localAddress = "", remoteAddress = "" }:
 
 /** @throws Deviation if nothing listens on the port, or an IsthmusError if TLS fails */
 export async function openSocket({ node, host, port, tls, timeoutMs }: Access): Promise<Socket> {
-  const socket = connect({ ...DIAL_OPTIONS, host, port, noDelay: true }).once("error", nameCauses);
+  const socket = connect({ ...dialWithin(timeoutMs), host, port, noDelay: true }).once("error", nameCauses);
   try {
     await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
   } catch (error) {

@@ -2,7 +2,7 @@ import { askConsul, type ConsulAnswer, type ConsulRequest } from "@isthmus/strat
 import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
 import { type LeaseObject, withVersion } from "./record.ts";
-import { type RecordApi, RecordStore } from "./record-store.ts";
+import { type RecordApi, RecordStore, requestTimeouts } from "./record-store.ts";
 
 /** How to reach the Consul agent that keeps the lease. */
 export interface ConsulLeaseOptions extends LeaseOptions {
@@ -50,8 +50,7 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   }
   const key = `isthmus/lease/${name}`;
   const ask = (request: ConsulRequest): Promise<ConsulAnswer> =>
-    // This timeout is only a fallback, because `RecordStore` aborts requests sooner.
-    askConsul({ baseUrl: url, token: options.token, ca: options.ca }, { timeoutMs: ttlMs, ...request });
+    askConsul({ baseUrl: url, token: options.token, ca: options.ca }, { ...requestTimeouts(ttlMs), ...request });
   return {
     namespace: async () => "",
     async json(_path, _query, signal, writing) {

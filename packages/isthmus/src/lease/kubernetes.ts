@@ -2,7 +2,7 @@ import { type ApiAccess, kubernetesApi } from "@isthmus/strategies/kubernetes";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
-import { type RecordApi, RecordStore } from "./record-store.ts";
+import { type RecordApi, RecordStore, requestTimeouts } from "./record-store.ts";
 
 /** How to reach the Kubernetes API. The defaults work inside any pod. */
 export interface KubernetesLeaseOptions extends LeaseOptions {
@@ -65,8 +65,7 @@ function access(options: KubernetesLeaseOptions, ttlMs: number): ApiAccess {
   if (token !== undefined && tokenFile !== undefined)
     throw invalid("The lease has both a token and a token file. Remove one of them.");
   try {
-    // This timeout is only a fallback, because `RecordStore` aborts requests sooner.
-    return kubernetesApi({ namespace, url, token, tokenFile, ca, serviceAccountPath, timeoutMs: ttlMs });
+    return kubernetesApi({ namespace, url, token, tokenFile, ca, serviceAccountPath, ...requestTimeouts(ttlMs) });
   } catch (cause) {
     if (!isIsthmusError(cause)) throw cause;
     const message = `The address of the Kubernetes API is invalid. ${cause.message}`;

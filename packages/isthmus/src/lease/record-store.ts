@@ -105,8 +105,7 @@ export class RecordStore implements LeaseStore {
   }
 
   renew(): Promise<boolean> {
-    // The short timeout leaves time for a retry, so that one stalled connection does not cost us the lease.
-    const ms = this.#ttlMs / 6;
+    const ms = renewalTimeoutMs(this.#ttlMs);
     return this.#within(ms, (signal) => this.#rewrite((object) => this.#hold(object, signal), signal));
   }
 
@@ -259,4 +258,14 @@ async function answered(
     if (none.includes(statusOf(error) ?? 0)) return undefined;
     throw error;
   }
+}
+
+/** The short timeout leaves time for a retry, so that one stalled connection does not cost us the lease. */
+function renewalTimeoutMs(ttlMs: number): number {
+  return ttlMs / 6;
+}
+
+/** The time limits for a {@link RecordApi}. Its own timeout is only a fallback, as the store aborts sooner. */
+export function requestTimeouts(ttlMs: number): { timeoutMs: number; abortsAfterMs: number } {
+  return { timeoutMs: ttlMs, abortsAfterMs: renewalTimeoutMs(ttlMs) };
 }

@@ -24,6 +24,8 @@ export interface ConsulRequest {
   readonly accept?: readonly number[];
   /** The request timeout, in milliseconds. @default 10000 */
   readonly timeoutMs?: number;
+  /** How soon the caller may abort a request, if that is sooner than `timeoutMs`. @internal */
+  readonly abortsAfterMs?: number | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -44,6 +46,7 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
     url,
     method,
     timeoutMs,
+    abortsAfterMs: request.abortsAfterMs,
     rejectUnauthorized,
     ca,
     signal,

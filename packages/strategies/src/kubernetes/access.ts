@@ -22,6 +22,8 @@ export interface KubernetesApiOptions {
   readonly serviceAccountPath?: string | undefined;
   /** The timeout for a whole response, in milliseconds. @default 15000 */
   readonly timeoutMs?: number;
+  /** How soon the caller may abort a request, if that is sooner than `timeoutMs`. @internal */
+  readonly abortsAfterMs?: number | undefined;
 }
 
 export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
@@ -86,9 +88,9 @@ export class ApiAccess {
    * @throws IsthmusError the same errors as `httpJson`, and `DISCOVERY_FAILED` for missing or unreadable files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
-    const { timeoutMs } = this.#options;
+    const { timeoutMs, abortsAfterMs } = this.#options;
     return this.#authorized(path, query, (request) => {
-      const options = { ...request, timeoutMs, maxBytes: MAX_LIST_BYTES, signal };
+      const options = { ...request, timeoutMs, abortsAfterMs, maxBytes: MAX_LIST_BYTES, signal };
       if (writing === undefined) return httpJson(options);
       const headers = { ...request.headers, "content-type": "application/json" };
       return httpJson({ ...options, headers, method: writing.method, body: JSON.stringify(writing.body) });
