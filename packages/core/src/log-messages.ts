@@ -28,11 +28,6 @@ export const CORE_LOG = {
     advice:
       "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If the `peer` field is missing or names a node that you do not know, check who can reach the port.",
   },
-  "listener failed": {
-    meaning:
-      "One of your listeners or callbacks threw an error. The other listeners were still called, and the connections are not affected.",
-    advice: "Fix the listener. The logged error includes its stack trace.",
-  },
   "exposed function failed": {
     meaning: "A function that you have exposed threw an error, so the remote call failed.",
     advice: "Fix the function. The logged error includes its stack trace.",

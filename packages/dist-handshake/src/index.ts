@@ -3,6 +3,8 @@
  * flags, cookie handling, an I/O-free state machine for each side, and functions that run a handshake on a stream.
  * @module @isthmus/dist-handshake
  */
+
+export { IsthmusError, isIsthmusError } from "@isthmus/wire";
 export {
   type AcceptDecision,
   type AcceptedPeer,

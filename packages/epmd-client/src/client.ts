@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { type Clock, isIsthmusError, systemClock } from "@isthmus/wire";
-import { limitAdvice, dialWithin } from "@isthmus/wire/internal";
+import { dialWithin, limitAdvice } from "@isthmus/wire/internal";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
 import { connectToHost } from "./host-lookup.ts";
@@ -62,7 +62,7 @@ export async function exchange<T>(
   const reader = new ReplyReader(format, options.maxReplyBytes);
   return await new Promise<Exchanged<T>>((resolve, reject) => {
     const socket = connectToHost({
-...dialWithin(timeoutMs),
+      ...dialWithin(timeoutMs),
       host,
       port,
       noDelay: true,

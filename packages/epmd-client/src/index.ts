@@ -10,6 +10,8 @@
  * ```
  * @module @isthmus/epmd-client
  */
+
+export { IsthmusError, isIsthmusError } from "@isthmus/wire";
 export { type EpmdAddress, type EpmdRequestOptions, listNames, lookupPort } from "./client.ts";
 export { DEFAULT_EPMD_PORT, type EpmdEnvironment, epmdEnvironment } from "./environment.ts";
 export { EPMD_ERROR_CODES, type EpmdErrorCode } from "./errors.ts";

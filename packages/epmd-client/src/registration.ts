@@ -10,6 +10,7 @@ import {
   systemClock,
   type Timer,
 } from "@isthmus/wire";
+import { guarded, guardedLogger } from "@isthmus/wire/internal";
 import { DEFAULT_TIMEOUT_MS, discard, type EpmdAddress, exchange } from "./client.ts";
 import { epmdError } from "./errors.ts";
 import { alive2Format } from "./reply-reader.ts";
@@ -140,7 +141,7 @@ class KeptRegistration implements Registration {
     this.#request = request;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#logger = options.logger ?? silentLogger;
+    this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#state = this.#hold(first.socket);
     this.#logger.debug({ name: this.name, creation: this.creation }, "node registered with epmd");
   }
@@ -208,7 +209,11 @@ class KeptRegistration implements Registration {
       this.#wait(0);
     }
     this.#logger.warn({ name: this.name, error }, "epmd registration lost");
-    this.#options.onChange?.({ type: "lost", error });
+    this.#notify({ type: "lost", error });
+  }
+
+  #notify(change: RegistrationChange): void {
+    guarded(this.#logger, "onChange", () => this.#options.onChange?.(change));
   }
 
   #wait(attempt: number): void {
@@ -233,10 +238,10 @@ class KeptRegistration implements Registration {
       if (!isIsthmusError(error)) throw error;
       this.#wait(attempt + 1);
       this.#logger.debug({ name: this.name, attempt, error }, "epmd registration failed");
-      this.#options.onChange?.({ type: "retry-failed", error, attempt });
+      this.#notify({ type: "retry-failed", error, attempt });
       return;
     }
     this.#logger.info({ name: this.name }, "epmd registration restored");
-    this.#options.onChange?.({ type: "restored" });
+    this.#notify({ type: "restored" });
   }
 }

@@ -8,7 +8,7 @@ import {
   systemClock,
   type Timer,
 } from "@isthmus/wire";
-import { warnOfLimits } from "@isthmus/wire/internal";
+import { guarded, guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
 import { listNames } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { type EpmdErrorCode, epmdError } from "./errors.ts";
@@ -92,7 +92,7 @@ class EmbeddedEpmd implements EpmdServer {
   constructor(options: EpmdServerOptions) {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#logger = options.logger ?? silentLogger;
+    this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#registry = new NodeRegistry(options);
     const close = (oldest: Connection): void => {
       this.#logRefusal(
@@ -254,7 +254,8 @@ class EmbeddedEpmd implements EpmdServer {
   #noteRegistration({ id }: Connection): void {
     const { onForeignNode } = this.#options;
     const node = onForeignNode && this.#registry.active().find(({ owner }) => owner === id);
-    if (node !== undefined && !isAnnouncing(String(node.name), node.port)) onForeignNode!(String(node.name));
+    if (node !== undefined && !isAnnouncing(String(node.name), node.port))
+      guarded(this.#logger, "onForeignNode", () => onForeignNode!(String(node.name)));
   }
 
   #logRefusal(connection: Connection, code: EpmdErrorCode, reason: string): void {

@@ -10,6 +10,8 @@
  * ```
  * @module @isthmus/etf
  */
+
+export { IsthmusError, isIsthmusError } from "@isthmus/wire/errors/internal";
 export { compareTerms, compareTermsExact, equals } from "./compare/order.ts";
 export { type DecodeOptions, decode, decodePrefix } from "./decode/decode.ts";
 export { TermReader, type TermReaderOptions } from "./decode/term-reader.ts";

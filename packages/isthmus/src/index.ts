@@ -3,6 +3,7 @@
  * @module isthmus
  */
 
+export { IsthmusError, isIsthmusError } from "@isthmus/wire";
 export type { ConfigProblem } from "./config/problem.ts";
 export { type BridgeConfig, loadConfig, parseConfig } from "./config/public.ts";
 export { ISTHMUS_ERROR_CODES, type IsthmusErrorCode } from "./errors.ts";

@@ -1,5 +1,5 @@
 import type { IsthmusError, Logger } from "@isthmus/wire";
-import { aliveUntil } from "@isthmus/wire/internal";
+import { aliveUntil, catching } from "@isthmus/wire/internal";
 
 /** An event of a topology. */
 export type TopologyEvent =
@@ -62,10 +62,10 @@ export interface OverflowEvent {
   readonly dropped: number;
 }
 
-/** Receives a topology's events. If the listener throws, the error is logged. */
+/** Receives a topology's events. If the listener throws or rejects, the error is logged. */
 export type TopologyListener = (event: TopologyEvent) => void;
 
-/** Receives a cluster's events. If the listener throws, the error is logged. */
+/** Receives a cluster's events. If the listener throws or rejects, the error is logged. */
 export type ClusterListener = (event: ClusterEvent) => void;
 
 /** Controls how an event stream starts, buffers and ends. */
@@ -147,11 +147,10 @@ export class EventHub<E extends { readonly type: string }> {
 
   emit(event: E): void {
     for (const listener of this.#listeners) {
-      try {
-        listener(event);
-      } catch (error) {
-        this.#logger.error({ event: event.type, err: error }, "event listener failed");
-      }
+      catching(
+        () => listener(event),
+        (error) => this.#logger.error({ event: event.type, err: error }, "event listener failed"),
+      );
     }
     for (const unread of this.#streams) {
       unread.events.push(event);

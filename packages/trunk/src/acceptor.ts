@@ -7,6 +7,7 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
+import { guarded, guardedLogger, synchronous } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
 import { type AcceptedLink, AcceptingHandshake } from "./handshake.ts";
 import { trunkLimits } from "./limits.ts";
@@ -100,7 +101,8 @@ export class TrunkAcceptor {
         `Cannot accept the link ${JSON.stringify(link)} with site ${peer}. Either that link already exists, or the acceptor is closed.`,
       );
     }
-    const trunk = new TrunkLink(checked, this.#clock, options.logger ?? this.#options.logger ?? silentLogger);
+    const logger = guardedLogger(options.logger ?? this.#options.logger ?? silentLogger);
+    const trunk = new TrunkLink(checked, this.#clock, logger);
     const accepted: Accepted = { ...checked, trunk, admit: options.admit };
     this.#accepted.add(accepted);
     trunk.onClosed = () => void this.#accepted.delete(accepted);
@@ -122,12 +124,13 @@ export class TrunkAcceptor {
       ...link,
       start: (resume, terms) => {
         const replace = handshake.peer?.replace === true;
-        admit?.({
+        const answer = admit?.({
           wire: wire.description,
           resumes: trunk.resumes(resume),
           holder: trunk.status().wire,
           replace,
         });
+        synchronous("admit", answer);
         return trunk.start(resume, terms);
       },
     });
@@ -148,7 +151,7 @@ export class TrunkAcceptor {
     const abort = runHandshake(wire, handshake, this.#clock, limits.handshakeMs, {
       established: (established) => {
         this.#pending.delete(abort);
-        onProven?.();
+        guarded(this.#logger, "onProven", () => onProven?.());
         const { site, link } = handshake.peer!;
         const accepted = this.#find(site, link);
         if (accepted === undefined) wire.close();
@@ -178,7 +181,11 @@ export class TrunkAcceptor {
 
   #failed(reason: IsthmusError, { peer }: AcceptingHandshake, wire: string): void {
     const { code, message } = reason;
-    if (peer !== undefined) this.#options.onRefused?.({ site: peer.site, link: peer.link, wire }, reason);
+    if (peer !== undefined) {
+      const { site, link } = peer;
+      guarded(this.#logger, "onRefused", () => this.#options.onRefused?.({ site, link, wire }, reason));
+    }
+
     this.refused.set(code, (this.refused.get(code) ?? 0) + 1);
     // The log is rate-limited per address, so leave out the port, which changes with every attempt.
     const address = wire.replace(/^\w+ |:\d+$/g, "");

@@ -2,6 +2,7 @@
 // the message sequence, and run-handshake.ts runs either side over a connection.
 
 import { randomBytes } from "node:crypto";
+import { synchronous } from "@isthmus/wire/internal";
 import {
   acceptingProof,
   type Credentials,
@@ -215,7 +216,8 @@ export class AcceptingHandshake implements Handshake {
     // names exist.
     const credentials = known.credentials ?? { secret: randomBytes(NONCE_BYTES), certificate: false };
     checkCredentials(theirs, credentials, certificateNames);
-    const unknownSite = { site, limits, metadata: decoy?.(theirs.site, theirs.link) ?? Buffer.alloc(0) };
+    const metadata = synchronous("decoy", decoy?.(theirs.site, theirs.link)) ?? Buffer.alloc(0);
+    const unknownSite = { site, limits, metadata };
     const ours: Hello = {
       ...introduction(known.link ?? unknownSite),
       versions: [version],

@@ -3,6 +3,8 @@
  * run` uses a trunk to reach clusters at other sites, and this package lets your own programs do the same.
  * @module @isthmus/trunk
  */
+
+export { IsthmusError, isIsthmusError } from "@isthmus/wire";
 export { type AcceptOptions, type AcceptorOptions, TrunkAcceptor } from "./acceptor.ts";
 export { type CredentialOptions, checkSites, credentials } from "./authentication.ts";
 export { isName } from "./codec.ts";

@@ -13,7 +13,7 @@ import {
   type Timeout,
   type Timer,
 } from "@isthmus/wire";
-import { millisecondsOf } from "@isthmus/wire/internal";
+import { catching, millisecondsOf } from "@isthmus/wire/internal";
 import {
   type CredentialOptions,
   type Credentials,
@@ -322,7 +322,20 @@ export class TrunkLink {
     }
     this.#announced = true;
     this.#logger.info(fields, "trunk up");
-    this.#options.onSession(session, session.terms.metadata);
+    catching(
+      () => this.#options.onSession(session, session.terms.metadata),
+      (error) => this.#abandon(session, error),
+    );
+  }
+
+  /** Ends a session whose `onSession` has failed, because nothing may be reading it. */
+  #abandon(session: Session, error: unknown): void {
+    this.#logger.error({ event: "onSession", error }, "listener failed");
+    session.on("error", () => undefined);
+    if (this.#session !== session) return;
+
+    const message = `The session was closed, because onSession failed at site ${this.site}.`;
+    this.#fail(trunkError("TRUNK_CLOSED", message, { cause: error }));
   }
 
   /** Suspends the session because its connection has ended or can no longer be used. */

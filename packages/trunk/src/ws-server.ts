@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Logger } from "@isthmus/wire";
 import { closeOldestFirst, onlyRequest, readInTurns, silentLogger, takeTurn } from "@isthmus/wire";
-import { warnOfLimits } from "@isthmus/wire/internal";
+import { guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
 import { WebSocketServer } from "ws";
 import type { TrunkAcceptor } from "./acceptor.ts";
 import { trunkError } from "./errors.ts";
@@ -65,7 +65,8 @@ const REQUEST_MS = 10_000;
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID` when it cannot listen, or the certificate is not valid
  */
 export async function startWebSocketListener(options: WebSocketListenerOptions): Promise<WebSocketListener> {
-  const { acceptor, host = "0.0.0.0", port = 0, path = "/trunk", logger = silentLogger } = options;
+  const { acceptor, host = "0.0.0.0", port = 0, path = "/trunk" } = options;
+  const logger = guardedLogger(options.logger ?? silentLogger);
   const webSockets = new WebSocketServer({
     noServer: true,
     ...WEB_SOCKET_OPTIONS,

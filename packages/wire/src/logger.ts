@@ -1,4 +1,5 @@
 import { inspect } from "node:util";
+import { catching } from "./callbacks.ts";
 import type { Clock } from "./clock.ts";
 
 /** Logs one line at a particular level. */
@@ -22,6 +23,31 @@ export const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothi
 /** Writes warnings and errors to stderr. This is a node's default logger. */
 export const stderrLogger: Logger = { ...silentLogger, warn: print, error: print };
 
+const bounded = new WeakSet<Logger>();
+
+/**
+ * Wraps the application's logger, so that its failure cannot interrupt the work that we were logging. A warning
+ * or an error that it fails to log goes to stderr.
+ */
+export function guardedLogger(logger: Logger): Logger {
+  if (logger === silentLogger || logger === stderrLogger || bounded.has(logger)) return logger;
+
+  const guard =
+    (level: keyof Logger): LogMethod =>
+    (fields, message) => {
+      catching(
+        () => logger[level](fields, message),
+        (loggerError) => stderrLogger[level]({ ...fields, loggerError }, message),
+      );
+    };
+  return { debug: guard("debug"), info: guard("info"), warn: guard("warn"), error: guard("error") };
+}
+
+/** Runs a callback of the application. If it throws or rejects, the error is logged and we carry on. */
+export function guarded<T>(logger: Logger, event: string, run: () => T): T | undefined {
+  return catching(run, (error) => logger.error({ event, error }, "listener failed"));
+}
+
 /** Log lines are counted in periods of this length. */
 const WINDOW_MS = 30_000;
 /** How many lines with the same message and the same cluster may be logged in one period. */
@@ -40,8 +66,6 @@ interface Window {
   lastSource: unknown;
 }
 
-const bounded = new WeakSet<Logger>();
-
 /**
  * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds for each
  * `cluster`, and at most 50 times for one `address`, `node` or `peer`. At the end of the 30 seconds, a summary line
@@ -49,6 +73,8 @@ const bounded = new WeakSet<Logger>();
  */
 export function boundedLogger(logger: Logger, clock: Clock): Logger {
   if (bounded.has(logger)) return logger;
+
+  const output = guardedLogger(logger);
   const windows = new Map<string, Window>();
   const limit =
     (level: "info" | "warn" | "error"): LogMethod =>
@@ -70,7 +96,7 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       if (window.lines < MAX_LINES && lines < MAX_SOURCE_LINES) {
         window.lines++;
         bySource.set(source, lines + 1);
-        logger[level](fields, message);
+        output[level](fields, message);
         return;
       }
       window.lastSource = source;
@@ -79,11 +105,11 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       clock.after(ends - now, () => {
         windows.delete(kind);
         const { omitted, lastSource } = full;
-        logger[level]({ of: phrase, cluster, omitted, lastSource }, "log lines omitted");
+        output[level]({ of: phrase, cluster, omitted, lastSource }, "log lines omitted");
       });
     };
   const result: Logger = {
-    debug: (fields, message) => logger.debug(fields, message),
+    debug: output.debug,
     info: limit("info"),
     warn: limit("warn"),
     error: limit("error"),

@@ -1,4 +1,5 @@
 import { Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import { promiseOf } from "@isthmus/wire";
 import { ERROR, OK } from "../process/atoms.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 import type { SpawnOptions } from "../process/process.ts";
@@ -30,12 +31,14 @@ export type IoServerOptions = Pick<SpawnOptions, "name">;
  * `io:format`, `io:put_chars` and `io:write` goes to `sink`. Read requests get `eof`.
  */
 export function serveIo(runtime: Runtime, sink: IoSink, options: IoServerOptions = {}): LocalProcess {
+  const logFailure = (error: unknown): void =>
+    runtime.context.logger.error({ event: "io", error }, "listener failed");
   const reporting: IoSink = {
     write(text) {
       try {
-        sink.write(text);
+        promiseOf(sink.write(text))?.catch(logFailure);
       } catch (error) {
-        runtime.context.logger.error({ event: "io", error }, "listener failed");
+        logFailure(error);
         throw error;
       }
     },

@@ -2,7 +2,7 @@ import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { connectToHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import { detached, isNodeJs, limitAdvice, warnOfLimits, dialWithin } from "@isthmus/wire/internal";
+import { detached, dialWithin, isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 
 /** Address for an outgoing connection. */

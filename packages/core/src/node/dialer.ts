@@ -1,5 +1,6 @@
 import { type Cookie, FLAG, type LocalSide } from "@isthmus/dist-handshake";
 import { isIsthmusError, parseNodeName } from "@isthmus/wire";
+import { synchronous } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
 import type { DynamicName } from "./options.ts";
@@ -91,7 +92,7 @@ export class Dialer {
     const dial = (replaces: () => boolean): Promise<Dialled> =>
       dialWithEachCookie(peer, this.#local(), { ...options, replaces }, attempt);
     const { replaces } = options;
-    if (replaces !== undefined) return await dial(() => replaces(peer));
+    if (replaces !== undefined) return await dial(() => synchronous("replaces", replaces(peer)));
     try {
       return await dial(() => false);
     } catch (error) {

@@ -1,5 +1,6 @@
 import type { Atom, Pid } from "@isthmus/etf";
 import { boundedLogger, type Clock, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
+import { guarded, synchronous } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { keyOf, plainKeyOf } from "./group-key.ts";
@@ -37,6 +38,7 @@ export interface PgOptions {
   readonly discoverIntervalMs?: number;
   /**
    * Returns true to hide a member from a node. Call {@link PgScope.refresh} when the answer changes.
+   * If this function throws, the member is hidden.
    * @default every node sees all members
    */
   readonly hides?: (node: Atom, member: Pid) => boolean;
@@ -51,16 +53,23 @@ export type CompletePgOptions = ReturnType<typeof completeOptions>;
 /** @throws IsthmusError `OPTION_INVALID` */
 export function completeOptions(options: PgOptions) {
   const clock = options.clock ?? systemClock;
+  const logger = boundedLogger(options.logger ?? stderrLogger, clock);
   return {
     scope: nameAtom(options.scope ?? "pg"),
     maxMembers: atLeast(0, "maxMembersPerNode", options.maxMembersPerNode ?? 100_000),
     maxNameBytes: atLeast(0, "maxNameBytesPerNode", options.maxNameBytesPerNode ?? 32 * 1024 * 1024),
     keyOf: options.plainNames ? plainKeyOf : keyOf,
     discoverIntervalMs: atLeast(10, "discoverIntervalMs", options.discoverIntervalMs ?? 1000),
-    hides: options.hides ?? (() => false),
-    logger: boundedLogger(options.logger ?? stderrLogger, clock),
+    hides: guardedHides(options.hides, logger),
+    logger,
     clock,
   };
+}
+
+function guardedHides(hides: PgOptions["hides"], logger: Logger): NonNullable<PgOptions["hides"]> {
+  if (hides === undefined) return () => false;
+  return (node, member) =>
+    guarded(logger, "hides", () => Boolean(synchronous("hides", hides(node, member)))) ?? true;
 }
 
 function atLeast(least: number, name: string, value: number): number {

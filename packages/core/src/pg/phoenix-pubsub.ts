@@ -1,5 +1,6 @@
 import { Atom, atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { boundedLogger, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
+import { catching } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
@@ -216,14 +217,14 @@ export class PhoenixPubSub implements Disposable {
       return;
     }
     for (const { listener } of [...(this.#subscribers.get(broadcast.topic) ?? [])]) {
-      try {
-        listener(broadcast);
-      } catch (error) {
-        this.#logger.error(
-          { server: this.#group.text, topic: broadcast.topic, error },
-          "PubSub listener failed",
-        );
-      }
+      catching(
+        () => listener(broadcast),
+        (error) =>
+          this.#logger.error(
+            { server: this.#group.text, topic: broadcast.topic, error },
+            "PubSub listener failed",
+          ),
+      );
     }
   }
 

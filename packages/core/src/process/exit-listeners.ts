@@ -1,4 +1,5 @@
 import type { Term } from "@isthmus/etf";
+import { catching } from "@isthmus/wire/internal";
 
 /** Callbacks for the exit of one process. */
 export class ExitListeners {
@@ -12,17 +13,13 @@ export class ExitListeners {
 
   /**
    * Calls all the callbacks and removes them.
-   * @param failed called with the error if a callback throws. The remaining callbacks still run.
+   * @param failed called with the error if a callback throws or rejects. The remaining callbacks still run.
    */
   notify(reason: Term, failed: (error: unknown) => void): void {
     const listeners = [...this.#listeners];
     this.#listeners.clear();
     for (const run of listeners) {
-      try {
-        run(reason);
-      } catch (error) {
-        failed(error);
-      }
+      catching(() => run(reason), failed);
     }
   }
 }

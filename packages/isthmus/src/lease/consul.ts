@@ -50,7 +50,10 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   }
   const key = `isthmus/lease/${name}`;
   const ask = (request: ConsulRequest): Promise<ConsulAnswer> =>
-    askConsul({ baseUrl: url, token: options.token, ca: options.ca }, { ...requestTimeouts(ttlMs), ...request });
+    askConsul(
+      { baseUrl: url, token: options.token, ca: options.ca },
+      { ...requestTimeouts(ttlMs), ...request },
+    );
   return {
     namespace: async () => "",
     async json(_path, _query, signal, writing) {

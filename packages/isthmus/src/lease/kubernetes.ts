@@ -65,7 +65,15 @@ function access(options: KubernetesLeaseOptions, ttlMs: number): ApiAccess {
   if (token !== undefined && tokenFile !== undefined)
     throw invalid("The lease has both a token and a token file. Remove one of them.");
   try {
-    return kubernetesApi({ namespace, url, token, tokenFile, ca, serviceAccountPath, ...requestTimeouts(ttlMs) });
+    return kubernetesApi({
+      namespace,
+      url,
+      token,
+      tokenFile,
+      ca,
+      serviceAccountPath,
+      ...requestTimeouts(ttlMs),
+    });
   } catch (cause) {
     if (!isIsthmusError(cause)) throw cause;
     const message = `The address of the Kubernetes API is invalid. ${cause.message}`;

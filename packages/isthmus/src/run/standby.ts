@@ -9,6 +9,8 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
+import { guardedLogger } from "@isthmus/wire/internal";
+import { isthmusError } from "../errors.ts";
 import type { Lease } from "../lease/lease.ts";
 
 /**
@@ -24,6 +26,7 @@ export type StandbyState = "standby" | "starting" | "active" | "stopping" | "sto
 export interface Active {
   /**
    * Stops the service. In a normal shutdown, the service may first finish its work in progress (drain).
+   * If that fails, this method is called again with `lost`, before the lease is released.
    * @param lost given if the lease was lost, and says why. The service must then close its connections before this call
    * returns, even if it is already draining.
    */
@@ -86,7 +89,7 @@ export class Standby<T extends Active> {
   /** Use {@link startStandby}. */
   constructor(options: StandbyOptions<T>) {
     this.#options = options;
-    this.#logger = options.logger ?? silentLogger;
+    this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#clock = options.clock ?? systemClock;
     // Keep the process alive. While a standby waits, it may have no open handle, and Node.js would exit.
     const keepAlive = setInterval(() => undefined, 2 ** 30);
@@ -122,23 +125,33 @@ export class Standby<T extends Active> {
   }
 
   async #run(): Promise<void> {
-    const { lease, backoff = { firstMs: 1_000, maxMs: 30_000 } } = this.#options;
+    const { backoff = { firstMs: 1_000, maxMs: 30_000 } } = this.#options;
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       this.#state = "standby";
       this.#logger.info({}, "waiting for lease");
-      try {
-        await lease.acquire(signal);
-      } catch (error) {
-        if (!signal.aborted) throw error;
-        break;
-      }
-      const failed = await this.#serve();
-      await lease.release();
+      const failed = await this.#takeTurn();
       if (failed && !signal.aborted)
         await pause(this.#clock, backoffDelay(this.#failures++, backoff, Math.random()), signal);
     }
     this.#state = "stopped";
+  }
+
+  /** Acquires the lease, runs the service, and releases the lease. @returns whether any of that failed */
+  async #takeTurn(): Promise<boolean> {
+    const { lease } = this.#options;
+    const { signal } = this.#stopped;
+    try {
+      await lease.acquire(signal);
+      return await this.#serve().finally(() => lease.release());
+    } catch (error) {
+      const isAbortedWait = signal.aborted && this.#state === "standby";
+      if (isAbortedWait) return false;
+
+      this.#lastReason = reasonOf(error);
+      this.#logger.warn({ reason: this.#lastReason.message }, "lease request failed");
+      return true;
+    }
   }
 
   /** Runs the service while the lease is held. @returns whether the start failed */
@@ -194,6 +207,11 @@ export class Standby<T extends Active> {
       await running.close(lost);
     } catch (error) {
       this.#logger.error({ err: error }, "shutdown failed");
+      if (lost !== undefined) return;
+
+      // The lease is about to be released, so a service whose drain has failed must not go on running.
+      const message = "The lease is being released after a failed shutdown. Close all connections now.";
+      await this.#close(running, isthmusError("LEASE_LOST", message, { cause: error }));
     }
   }
 }

@@ -1,5 +1,6 @@
 import { Atom, atom, inspectTerm, Pid, type Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { boundedLogger, type Logger, registeredName, silentLogger, systemClock } from "@isthmus/wire";
+import { catching } from "@isthmus/wire/internal";
 import type { ClusterNode } from "./node-hooks.ts";
 
 type Target = Pid | { readonly name: Atom; readonly node: Atom };
@@ -178,9 +179,8 @@ function keyOf(target: Target): string {
 }
 
 function notify(listener: (event: Term) => void, event: Term, logger: Logger): void {
-  try {
-    listener(event);
-  } catch (error) {
-    logger.error({ err: error }, "cluster events listener failed");
-  }
+  catching(
+    () => listener(event),
+    (error) => logger.error({ err: error }, "cluster events listener failed"),
+  );
 }

@@ -6,7 +6,7 @@
 // check also compares the wanted nodes with the connected nodes.
 
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
-import type { RetryDelays } from "@isthmus/wire/internal";
+import { guarded, type RetryDelays, synchronous } from "@isthmus/wire/internal";
 import { toIsthmusError } from "../errors.ts";
 import type { NodeEvent } from "../events.ts";
 import type { ClusterHooks, Endpoint } from "../strategy.ts";
@@ -73,7 +73,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     const { hooks } = options;
     this.#options = options;
-    this.#up = new Set(hooks.listNodes());
+    this.#up = connectedNodes(hooks);
     this.#dialerEvents = {
       connected: (node, failures, durationMs) => this.#connected(node, failures, durationMs),
       failed: (failure) => this.#failed(failure),
@@ -168,7 +168,8 @@ export class Connections {
     const { hooks, logger } = this.#options;
     if (!this.isLeaving(node) || hooks.answers === undefined) return;
     // A failing hook tells us nothing about the node, so assume that it is alive.
-    if (await hooks.answers(node).catch(() => true)) return;
+    const isAlive = await (async () => hooks.answers?.(node))().catch(() => true);
+    if (isAlive) return;
     if (!this.isLeaving(node) || !this.#up.has(node) || this.#draining) return;
     logger.info({ topology: owner.name, node }, "silent node disconnected");
     this.#disconnect(node, owner);
@@ -212,7 +213,8 @@ export class Connections {
   stop(): void {
     this.#stopped = true;
     this.#round.cancel();
-    for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
+    for (const unsubscribe of this.#unsubscribe)
+      guarded(this.#options.logger, "unsubscribe", () => unsubscribe?.());
     for (const { dialer } of this.#entries.values()) dialer.stop();
     this.#entries.clear();
     this.#unwanted.clear();
@@ -233,8 +235,10 @@ export class Connections {
    * Compares the discovered nodes with the nodes that are actually connected, and notifies the dialers of any difference.
    */
   #compare(): void {
-    const { hooks } = this.#options;
-    const connected = new Set(hooks.listNodes());
+    const { hooks, logger } = this.#options;
+    const connected = guarded(logger, "listNodes", () => connectedNodes(hooks));
+    if (connected === undefined) return;
+
     for (const node of [...this.#up]) if (!connected.has(node)) this.#nodeDown(node);
     for (const node of connected) if (!this.#up.has(node)) this.#nodeUp(node);
     for (const [node, { dialer }] of this.#entries)
@@ -332,4 +336,8 @@ export class Connections {
     if (entry === undefined) return;
     for (const owner of [...entry.wanting, ...entry.keeping]) notify(owner);
   }
+}
+
+function connectedNodes(hooks: ClusterHooks): Set<string> {
+  return new Set(synchronous("listNodes", hooks.listNodes()));
 }

@@ -1,6 +1,8 @@
 import { backoffDelay, type Clock, type Logger, type Timer } from "@isthmus/wire";
+import { catching } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { Discovery, Strategy } from "../strategy.ts";
+import { checkedDiscovery, guardedClock, stopStrategy } from "../strategy-guards.ts";
 
 export interface DiscoveryRunOptions {
   /** Name of the topology. */
@@ -58,11 +60,10 @@ export class DiscoveryRun {
 
   #attempt(run: () => void): void {
     if (this.#stopped !== undefined) return;
-    try {
-      run();
-    } catch (error) {
-      this.#failed(error);
-    }
+    catching(
+      () => run(),
+      (error) => this.#failed(error),
+    );
   }
 
   #start(): void {
@@ -72,16 +73,27 @@ export class DiscoveryRun {
     const abort = new AbortController();
     this.#abort = abort;
     const { signal } = abort;
+
+    const crashed = async (error: unknown): Promise<void> => {
+      if (signal.aborted) return;
+      this.#failed(error);
+      if (recreate === undefined) return;
+      this.#started = false;
+      await this.#end(abort, this.#strategy);
+      this.#restartLater(recreate);
+    };
+
     const context = {
       self,
       epmdPort,
       logger,
-      clock,
+      clock: guardedClock(clock, crashed),
       signal,
       compat,
       keepsConnections,
-      report: (discovery: Discovery): void => {
+      report: (reported: unknown): void => {
         if (signal.aborted) return;
+        const discovery = checkedDiscovery(reported);
         if (discovery.ok) this.#failedStarts = 0;
         report(discovery);
       },
@@ -89,14 +101,7 @@ export class DiscoveryRun {
     // This is not awaited, because `stop` must not wait for a slow start.
     const started = (async () => this.#strategy.start(context))();
     if (this.#draining) this.drain();
-    started.catch(async (error: unknown) => {
-      if (signal.aborted) return;
-      this.#failed(error);
-      if (recreate === undefined) return;
-      this.#started = false;
-      await this.#end(abort, this.#strategy);
-      this.#restartLater(recreate);
-    });
+    started.catch(crashed);
   }
 
   #restartLater(recreate: () => Strategy | Promise<Strategy>): void {
@@ -132,10 +137,6 @@ export class DiscoveryRun {
     const { name: topology, logger } = this.#options;
     const message = `The topology ${topology} was stopped.`;
     abort.abort(strategiesError("CONNECT_ABORTED", message, { context: { topology } }));
-    try {
-      await strategy.stop();
-    } catch (error) {
-      logger.warn({ topology, err: error }, "strategy stop failed");
-    }
+    await stopStrategy(strategy, logger, topology);
   }
 }

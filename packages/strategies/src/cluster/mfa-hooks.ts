@@ -1,5 +1,6 @@
 import { Atom, atom, inspectTerm, type Term } from "@isthmus/etf";
 import { type IsthmusError, type Logger, registeredName, silentLogger } from "@isthmus/wire";
+import { guardedLogger } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { ClusterHooks } from "../strategy.ts";
 
@@ -85,7 +86,7 @@ class MfaHooks implements ClusterHooks {
       disconnect: readMfa(disconnect),
       listNodes: readMfa(listNodes),
     };
-    this.#logger = options.logger ?? silentLogger;
+    this.#logger = guardedLogger(options.logger ?? silentLogger);
   }
 
   async connect(node: string, signal: AbortSignal): Promise<void> {
