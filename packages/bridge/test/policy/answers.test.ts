@@ -107,7 +107,8 @@ describe("a function's failure", () => {
     [`{ref, throw, ${STACK}}`, "throw nocatch", undefined],
     ["{timeout, {m, f, []}}", "exit timeout", undefined],
   ])("%s is logged without its values", (text, kind, at) => {
-    expect(cross(text).failure).toEqual({ kind, at });
+    const { reduced: _, ...logged } = cross(text).failure;
+    expect(logged).toEqual({ kind, at });
   });
 });
 
