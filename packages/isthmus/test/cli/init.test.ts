@@ -26,7 +26,7 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
     { name: "Elixir.Billing.PubSub.Adapter_2", runs: worker, nodes: NODES },
   ];
   const text = await starter({ processes });
-  expect(text).toContain(`# routes:
+  expect(text).toContain(`one of these servers:
 #   - { from: shop, to: billing, name: orders, nodes: [billing1@127.0.0.1, billing2@127.0.0.1] }
 #   - { from: shop, to: billing, name: ledger, node: billing2@127.0.0.1 } # Billing.Ledger
 `);
@@ -34,9 +34,7 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
   expect(text).toContain(`# groups:
 #   - { from: shop, to: billing, scope: Shop.Groups, groups: ["*"] }
 #   - { from: shop, to: billing, scope: workers, groups: ["*"] }
-#   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub, topics: ["*"] }
-
-`);
+#   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub, topics: ["*"] }`);
 });
 
 it("names the bridge so that it sorts after the nodes", async () => {

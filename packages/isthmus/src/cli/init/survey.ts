@@ -30,6 +30,9 @@ export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
  */
 export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
 
+/** The `pg` scope in which the bridges of a running pool list themselves. */
+const POOL_SCOPE = "isthmus";
+
 const MAX_NODES = 200;
 /** How many registered names are examined on each node. */
 const MAX_NAMES = 500;
@@ -68,7 +71,9 @@ export async function survey(cluster: FoundCluster, node: string, call: CallNode
         ? call
         : (module, name, args) =>
             call("erpc", "call", [atom(one), atom(module), atom(name), [...args], PEER_TIMEOUT_MS]);
-    const names = (await registeredNames(there)).filter((name) => !RESERVED_NAMES.has(name)).sort();
+    const names = (await registeredNames(there))
+      .filter((name) => !RESERVED_NAMES.has(name) && name !== POOL_SCOPE)
+      .sort();
     return Promise.all(
       names.slice(0, MAX_NAMES).map(async (name) => {
         if (!examined.has(name)) examined.set(name, examine(name, there));
@@ -107,5 +112,29 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))
       return undefined;
   }
+  if (started instanceof Tuple && (await isAgent(pid, started, call))) return undefined;
   return runs;
+}
+
+/**
+ * Every request to an Agent carries a function to run, so the bridge would deny it. An Agent is a gen_server
+ * whose initial call names the function that made its state, instead of a callback module. `sys:get_status`
+ * would be exact, but it copies the server's whole state.
+ */
+async function isAgent(pid: Pid, initialCall: Tuple, call: CallNode): Promise<boolean> {
+  const [module, , arity] = initialCall.elements;
+  if (module === atom("proc_lib")) return false;
+
+  const info = await call("erlang", "process_info", [pid, atom("current_function")]);
+  const current = info instanceof Tuple ? info.elements[1] : undefined;
+  if (!(current instanceof Tuple) || current.elements[0] !== atom("gen_server")) return false;
+
+  // A GenServer's module can start an Agent too, but a GenServer itself starts in init/1.
+  if (String(module).startsWith("Elixir.") && arity === 0) return true;
+
+  const callbacks = await Promise.all([
+    call("erlang", "function_exported", [module!, atom("handle_call"), 3]),
+    call("erlang", "function_exported", [module!, atom("handle_cast"), 2]),
+  ]);
+  return !callbacks.map(String).includes("true");
 }
