@@ -1,18 +1,26 @@
-# INSTANCE comes from isthmus@.service. On another machine, use that machine's address in the node names.
+# All bridges use this file. isthmus@.service sets INSTANCE and HOSTNAME, which make their node names unique.
+boundary: strict
 pool: {}
+admin: { listen: { port: "${INSTANCE}" } }
 clusters:
   shop:
-    node: "to_billing_${INSTANCE}@10.0.0.5"
+    # The bridge opens every connection, so it needs no open port, and this host does not have to resolve.
+    node: "to_billing_${INSTANCE}@${HOSTNAME}.internal"
+    listen: { host: 127.0.0.1 }
     epmd: { register: false }
     cookie: { file: shop.cookie }
-    discovery: { hosts: [shop1@10.0.0.11] }
+    discovery: { hosts: [shop@10.0.0.11, shop@10.0.0.12] }
   billing:
-    node: "to_shop_${INSTANCE}@10.0.0.5"
+    node: "to_shop_${INSTANCE}@${HOSTNAME}.internal"
+    listen: { host: 127.0.0.1 }
     epmd: { register: false }
     cookie: { file: billing.cookie }
-    discovery: { hosts: [billing1@10.1.0.11] }
+    discovery: { hosts: [billing@10.0.0.13, billing@10.0.0.14] }
 routes:
-  - { from: shop, to: billing, name: MyApp.Orders, node: billing1@10.1.0.11 }
-admin: { listen: { port: "${INSTANCE}" } }
-state_file: "/var/lib/isthmus-${INSTANCE}/state.json"
-watch_config: true
+  - from: shop
+    to: billing
+    function: Billing.Api.charge/1
+    structs: [Shop.Order]
+    nodes: "billing@*"
+    ready: Billing.Ready
+    balance: least_busy

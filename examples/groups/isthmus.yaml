@@ -1,4 +1,5 @@
 # Exports process groups between two clusters, and gives billing's nodes mirrors in the shop.
+# Not strict, because these clusters trust each other and send plain messages to pids.
 clusters:
   shop:
     node: bridge@127.0.0.1

@@ -1,4 +1,5 @@
 # One file for the bridges of three regions. Only the variables differ.
+boundary: strict
 clusters:
   # A bridge reads `node`, `cookie` and the other keys only for the cluster of its own site.
   eu: &region

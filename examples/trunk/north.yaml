@@ -1,4 +1,5 @@
 # Site north has the shop, and connects to site south, which has billing.
+boundary: strict
 clusters:
   shop:
     node: bridge@127.0.0.1

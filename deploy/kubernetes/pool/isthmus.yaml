@@ -1,3 +1,4 @@
+boundary: strict
 pool: {}
 clusters:
   shop:
@@ -26,11 +27,17 @@ clusters:
         selector: kubernetes.io/service-name=billing-nodes
         node_basename: billing
         condition: any
-routes:
-  - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
 admin:
   listen: { host: "::" } # IPv4 and IPv6
   accept_warnings: open_admin_port # the kubelet's probes need it, and the network policy guards the port
   hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 # for cookies and certificates; a change to this file starts a rollout
 watch_config: true
+routes:
+  - from: shop
+    to: billing
+    function: Billing.Api.charge/1
+    structs: [Shop.Order]
+    nodes: "billing@*"
+    ready: Billing.Ready
+    balance: least_busy

@@ -1,4 +1,5 @@
 # The north site has the shop cluster, and dials the south site.
+boundary: strict
 clusters:
   shop:
     node: to_billing@isthmus.bridge.svc
@@ -9,8 +10,6 @@ clusters:
       strategy: dns-poll
       config: { query: shop-nodes.shop.svc.cluster.local, node_basename: shop }
   billing: { site: south }
-routes:
-  - { from: shop, to: billing, name: Elixir.MyApp.Orders }
 trunk:
   site: north
   sites:
@@ -24,3 +23,9 @@ admin:
   accept_warnings: open_admin_port # the kubelet's probes need it, and the network policy guards the port
   hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 watch_config: true
+routes:
+  # The south site chooses the node.
+  - from: shop
+    to: billing
+    function: Billing.Api.charge/1
+    structs: [Shop.Order]

@@ -1,4 +1,5 @@
 # The south site has the billing cluster, and listens for the north site.
+boundary: strict
 clusters:
   billing:
     node: to_shop@isthmus.bridge.svc
@@ -9,8 +10,6 @@ clusters:
       strategy: dns-poll
       config: { query: billing-nodes.billing.svc.cluster.local, node_basename: billing }
   shop: { site: north }
-routes:
-  - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
 trunk:
   site: south
   listen: { port: 8443, tls: { certificate: tls.crt, key: tls.key } }
@@ -21,3 +20,11 @@ admin:
   accept_warnings: open_admin_port # the kubelet's probes need it, and the network policy guards the port
   hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 watch_config: true
+routes:
+  - from: shop
+    to: billing
+    function: Billing.Api.charge/1
+    structs: [Shop.Order]
+    nodes: "billing@*"
+    ready: Billing.Ready
+    balance: least_busy
