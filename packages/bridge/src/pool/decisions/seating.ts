@@ -1,15 +1,17 @@
-// Decides whether this bridge should forward the broadcasts of a node. Of the bridges that want to, the one that gets
-// the node's seat does (see `seat.ts`).
+// Decides whether this bridge should forward the broadcasts of a node. Of the bridges that want to, the one
+// that gets the node's seat does (see `seat.ts`).
 
 /**
- * Moving a seat gives every client a gap. The holder also notices a paused client before the other bridges do,
- * because only the holder writes events to it. So it keeps the seat for this long, although it seems to be worse.
+ * Moving a seat gives every client a gap. The holder also notices a paused client before the other bridges
+ * do, because only the holder writes events to it. So it keeps the seat for this long, although it seems to
+ * be worse.
  */
 const CLIENT_PAUSE_MS = 5000;
 
 /**
- * Whether a broadcast would reach the members' cluster. `silent` means that all of the scope's nodes there have stopped
- * answering. `impossible` means that the scope has no nodes there, or that this bridge or the other site's is stopping.
+ * Whether a broadcast would reach the members' cluster. `silent` means that all of the scope's nodes there
+ * have stopped answering. `impossible` means that the scope has no nodes there, or that this bridge or the
+ * other site's is stopping.
  */
 export type Delivery = "possible" | "silent" | "impossible";
 
