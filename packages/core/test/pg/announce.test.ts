@@ -35,6 +35,22 @@ it("processes that are announced are members, once for each announcement, until 
   expect(other.groups()).toEqual([]);
 });
 
+it("sent() does not wait for later changes to a group that keeps changing", async () => {
+  const { network, pg, standin } = await announcing();
+  const burst = () => pg.announce(A, Array(200).fill(standin));
+  burst();
+  burst();
+  let isSent = false;
+  void pg.sent().then(() => (isSent = true));
+
+  for (let ms = 0; ms < 20; ms++) {
+    burst();
+    network.clock.advance(1);
+    await network.settle();
+  }
+  expect(isSent).toBe(true);
+});
+
 it("the exit of a process does not remove members with another creation", async () => {
   const { network, left, pg, other } = await announcing();
   const mine = left.table.spawn();
