@@ -1,4 +1,4 @@
-// The pages in the repository are written for a reader with a clone. These functions rewrite them for a reader on npm or Hex.
+// The pages in the repository have relative links. These functions make them work on npm and Hex.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 
@@ -24,22 +24,15 @@ export function rewritePages(folder, directory, repository) {
  * @param {string} text
  * @param {string} path the page's path from the root of the repository
  * @param {Repository} repository
- * @returns {string} the page with absolute links, and with commands that install from the registries
+ * @returns {string} the page with absolute links
  */
 export function publishedPage(text, path, { url, version }) {
-  const range = hexRange(version);
-  return text
-    .replace(CODE_OR_LINK, (code, opening, link) => {
-      if (link === undefined) return code;
-      // GitHub redirects from "blob" to "tree" if the path is a folder.
-      const view = /\.(png|svg)$/.test(link) ? "raw" : "blob";
-      return `${opening}${url}/${view}/v${version}/${posix.join(posix.dirname(path), link)}`;
-    })
-    .replace(/~\/isthmus\/packed\/alone\/isthmus(?:-([\w-]+))?\.tgz(?: +# .*)?/g, (_, library) =>
-      library === undefined ? "isthmus" : `@isthmus/${library}`,
-    )
-    .replace(/\{:isthmus_beam, (?:git|path): [^}]*\}/g, `{:isthmus_beam, "${range}"}`)
-    .replace(/\{isthmus_beam, \{git, .*?\}\}\}/g, `{isthmus_beam, "${range}"}`);
+  return text.replace(CODE_OR_LINK, (code, opening, link) => {
+    if (link === undefined) return code;
+    // GitHub redirects from "blob" to "tree" if the path is a folder.
+    const view = /\.(png|svg)$/.test(link) ? "raw" : "blob";
+    return `${opening}${url}/${view}/v${version}/${posix.join(posix.dirname(path), link)}`;
+  });
 }
 
 /** @param {Repository} repository @returns {string} the section of the release notes that has this version's addresses */

@@ -15,8 +15,7 @@ export function writeChart(folder) {
   replaceIn(join(folder, "values.yaml"), "  repository: isthmus\n", `  repository: ${image}\n`);
   replaceIn(join(folder, "Chart.yaml"), "\nversion:", `\nhome: ${url}\nsources: ["${url}"]\nversion:`);
   replaceIn(join(folder, "README.md"), " deploy/helm ", ` ${chart} `);
-  for (const sample of ["one-bridge", "pool"])
-    replaceIn(join(folder, "README.md"), `config=deploy/kubernetes/${sample}/`, "config=");
+  replaceIn(join(folder, "README.md"), "config=deploy/kubernetes/one-bridge/", "config=");
   rewritePages(folder, "deploy/helm", repository);
 }
 

@@ -11,6 +11,7 @@ import { REPOSITORY, scratch, shell } from "./tools.ts";
 
 const NETWORK_SETTINGS = /^(npm_config_(registry|cafile)|NODE_EXTRA_CA_CERTS|(https?|no)_proxy)$/i;
 const block = (start) => fromManual("docs/nodejs/call-nodejs.md", start);
+const installStep = (start) => fromManual("docs/path/install.md", start);
 
 it("the rendering guide leads from mix new to a passing test and a release from a second checkout", {
   timeout: 600_000,
@@ -20,7 +21,7 @@ it("the rendering guide leads from mix new to a passing test and a release from 
   const settings = Object.entries(process.env).filter(([name]) => NETWORK_SETTINGS.test(name));
   const npm = { npm_config_userconfig: join(homedir(), ".npmrc"), ...Object.fromEntries(settings) };
   const run = (script) => shell(requireOtp(27), home, script, npm);
-  write(join(home, "dependency"), block("# mix.exs"));
+  write(join(home, "dependency"), installStep("# mix.exs\n"));
   write(join(home, "child"), block("# lib/shop/application.ex"));
   mkdirSync(join(home, "packed"));
   await packAll(join(home, "packed"));
@@ -29,7 +30,10 @@ it("the rendering guide leads from mix new to a passing test and a release from 
     mix new shop --sup && cd shop
     sed -i '/dep_from_git/r ../dependency' mix.exs
     sed -i '/children = \\[/r ../child' lib/shop/application.ex
-    ${block("mkdir -p vendor")}`);
+    ${installStep("mkdir -p vendor && cp -R")}
+    ${block("mkdir -p assets")}
+    cd assets
+    ${installStep("mkdir -p vendor && cp ~")}`);
   write(join(home, "shop/assets/js/ssr.jsx"), block("// assets/js/ssr.jsx\n"));
   write(join(home, "shop/test/render_test.exs"), block("# test/render_test.exs"));
   expect(await run(`cd shop\n${block("assets/node_modules/.bin/esbuild")}mix test`)).toContain(

@@ -29,6 +29,14 @@ it.each(examples)("isthmus check --strict accepts $place", async ({ text }) => {
   expect(status, printed.join("\n")).toBe(0);
 });
 
+it("every file that lets something cross is strict, or says why not", () => {
+  const files = examples.filter(({ text }) => /^(routes|groups|mirrors|pairs|policy|people):/m.test(text));
+  expect(files.length).toBeGreaterThan(10);
+
+  const unexplained = files.filter(({ text }) => !/^(boundary: strict\b|# Not strict\W+\w)/m.test(text));
+  expect(unexplained.map(({ place }) => place)).toEqual([]);
+});
+
 it("no configuration stands in a block that is not marked as YAML, or in a sentence", () => {
   const section = "(?:clusters|routes|groups|mirrors|pairs|policy|trunk|topologies)";
   const hidden = pagesIn("").flatMap((page) => {

@@ -12,6 +12,13 @@ it("no page installs a package of ours from npm, where their names are free", ()
   expect(found).toEqual([]);
 });
 
+it("only the page on installing says where packages come from", () => {
+  const source =
+    /packed\/alone|\.tgz|isthmus_beam, |ghcr\.io|dist\/isthmus-|npm run (pack|program)|npx isthmus/;
+  const pages = pagesIn("").filter((page) => source.test(readFileSync(join(root, page), "utf8")));
+  expect(pages.filter((page) => page !== "CONTRIBUTING.md")).toEqual(["docs/path/install.md"]);
+});
+
 // what a git URL installs: package managers read the dependencies before they run `prepare`
 it.each(["dependencies", "optionalDependencies", "peerDependencies", "peerDependenciesMeta"])(
   "the manifest of the repository has the %s of all packages",

@@ -42,7 +42,6 @@ it.each([
   ["[a]: docs/a.md", `[a]: ${HOME}/blob/v${version}/packages/etf/docs/a.md`],
   ["![a](a.png)", `![a](${HOME}/raw/v${version}/packages/etf/a.png)`],
   ["[a](#b) `f[0](x)`\n```js\nf[0](x)\n```", "[a](#b) `f[0](x)`\n```js\nf[0](x)\n```"],
-  ["npm install ~/isthmus/packed/alone/isthmus-epmd-client.tgz", "npm install @isthmus/epmd-client"],
 ])("publishes %j", (text, published) => {
   expect(publishedPage(text, "packages/etf/README.md", findRepository())).toBe(published);
 });
@@ -54,8 +53,7 @@ it("the packages and the chart name the repository, and the chart uses the publi
   expect(parse(read(folder, "chart/Chart.yaml"))).toMatchObject({ sources: [HOME], appVersion: version });
   writeMixPackage(join(folder, "hex"));
   expect(read(folder, "hex/mix.exs")).toContain(`"GitHub" => "${HOME}"`);
-  expect(read(folder, "hex/README.md")).toMatch(/^\{:isthmus_beam, "~> \d+\.\d+"\}$/m);
-  expect(read(folder, "hex/README.md")).toMatch(/^\{deps, \[\{isthmus_beam, "~> \d+\.\d+"\}\]\}\.$/m);
+  expect(read(folder, "hex/README.md")).toContain(`${HOME}/blob/v${version}/docs/path/install.md`);
 });
 
 it("the placeholder can be packed, but not released", () => {

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, it } from "vitest";
 import { command } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
@@ -47,16 +47,12 @@ async function wait(condition: () => boolean, what: string): Promise<void> {
 /** Runs one command. One that ends with `&` keeps running, and `sleep` waits until it has printed the text of the comment. */
 async function run(line: string, expected: string): Promise<void> {
   const [, text = "", ends, comment = ""] = /^([\s\S]*?)( &)?(?: +# (.*))?$/.exec(line)!;
-  if (text === "kill $!") {
-    expect(await background?.stop()).toMatchObject({ code: 0 });
-    return;
-  }
   if (text.startsWith("sleep ")) {
     const awaited = /^until it prints "(.*?)"/.exec(comment)![1]!;
     await wait(() => background!.output.includes(awaited), `it prints ${awaited}`);
     return;
   }
-  const shell = text.replace(/npx isthmus|node_modules\/.bin\/isthmus/, `${process.execPath} ${command}`);
+  const shell = text.replace(/^isthmus\b/, `${process.execPath} ${command}`);
   const one = await OwnedProcess.start(
     text,
     "bash",
@@ -84,7 +80,7 @@ it.each([
     const exported = /^export (.*)/.exec(line)?.[1];
     if (exported !== undefined)
       Object.assign(environment, Object.fromEntries(exported.split(" ").map((pair) => pair.split("="))));
-    else if (!line.startsWith("npm install")) await run(line, expected!);
+    else await run(line, expected!);
   }
   await wait(() => printed(expected!), `it prints ${expected}`);
 });

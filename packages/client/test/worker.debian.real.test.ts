@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
@@ -302,13 +302,19 @@ it("the README's worker answers the README's call", async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(`${folder}renderer.mjs`, block("js"));
   writeFileSync(`${folder}render.exs`, block("elixir"));
-  symlinkSync(file("../../.."), `${folder}isthmus`);
-  const command = /^elixir .*render.exs$/m.exec(section)[0];
+  writeFileSync(
+    `${folder}mix.exs`,
+    `defmodule Shop.MixProject do
+      use Mix.Project
+      def project, do: [app: :shop, version: "1.0.0", deps: [{:isthmus_beam, path: "${file("../../../beam")}"}]]
+    end`,
+  );
+  const command = /^mix run render.exs$/m.exec(section)[0];
   const run = await OwnedProcess.start("readme", "sh", ["-c", `cd ${folder} && exec ${command}`], {
     HOME: folder,
     LC_ALL: "C.UTF-8",
     PATH: `${dirname(requireOtp(27).erl)}:${process.env.PATH}`,
   });
   expect(await run.exited).toMatchObject({ code: 0 });
-  expect(run.output.split("Generated isthmus_beam app\n")[1]).toBe(block("text"));
+  expect(run.output.split("Generated shop app\n")[1]).toBe(block("text"));
 });
