@@ -295,7 +295,7 @@ describe("an answer", () => {
 it("a reader may ask for more only while its stream is open", () => {
   const open = { isStreaming: (alias) => equals(alias, REF) };
   expect(judge("{'$more', ref, 1}", [], open)).toBeUndefined();
-  expect(judge("{'$more', alias_ref, 1}", [], open)?.what).toBe("operation");
+  expect(judge("{'$more', alias_ref, 1}", [], open)?.what).toBe("late");
 });
 
 it("an exit reason may contain any struct, but a message that imitates one and a function's arguments may not", () => {

@@ -206,9 +206,9 @@ it("a term is denied if it is too large, too deep or too slow to read", () => {
     ]);
   expect([nested(MAX_SEARCHED_DEPTH, inMap), nested(MAX_SEARCHED_DEPTH + 1, inMap)]).toEqual([
     undefined,
-    "size",
+    "limit",
   ]);
-  expect([nested(4, inSet), nested(40, inSet)]).toEqual([undefined, "size"]);
+  expect([nested(4, inSet), nested(5, inSet)]).toEqual([undefined, "limit"]);
   expect([20_000, 20_001].map((bytes) => judge("1", "message", { bytes })?.what)).toEqual([
     undefined,
     "bytes",
