@@ -170,11 +170,15 @@ describe.skipIf(kubernetesMissing)("in Kubernetes", () => {
         for (const one of [socket, api]) one.on("error", () => one.destroy());
         socket.pipe(api).pipe(socket);
       }).listen(join(folder, "api"));
-      const serve = `register('Elixir.MyApp.Orders', self()),
-        F = fun F() -> receive {'$gen_call', From, count} -> gen_server:reply(From, 42), F() end end, F().`;
+      execFileSync("erlc", [
+        "-o",
+        folder,
+        fileURLToPath(new URL("pods/Elixir.Billing.Api.erl", import.meta.url)),
+      ]);
+      const serve = `code:add_path("${folder}"), register('Elixir.Billing.Ready', spawn(timer, sleep, [infinity])).`;
       await erl(clusters, `billing@${nodes}`, COOKIES.billing, serve);
-      const ask = `Ask = {'Elixir.MyApp.Orders', 'to_billing@isthmus.bridge.svc'},
-        F = fun F() -> io:format("~0p~n", [catch gen_server:call(Ask, count, 2000)]), timer:sleep(200), F() end, F().`;
+      const ask = `Ask = fun() -> erpc:call('to_billing@isthmus.bridge.svc', 'Elixir.Billing.Api', charge, [42], 2000) end,
+        F = fun F() -> io:format("~0p~n", [catch Ask()]), timer:sleep(200), F() end, F().`;
       shop = await erl(clusters, `shop@${nodes}`, COOKIES.shop, ask);
     });
     afterAll(async () => {

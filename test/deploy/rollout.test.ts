@@ -16,6 +16,7 @@ import {
   startKubernetes,
 } from "../support/kubernetes.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
+import { blockWith } from "../support/path-pages.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const helm = process.env["ISTHMUS_HELM"] || join(homedir(), ".cache/isthmus/services/helm");
@@ -85,7 +86,7 @@ async function rollOut(apply: string, undo: string, release?: string): Promise<v
   await sh(undo);
   await settles(three("ReplicaSet old"), release);
   expect(await names(release)).toEqual(before);
-  writeFileSync(file, good.replace("Orders", "Invoices"));
+  writeFileSync(file, good.replace("Api", "Invoices"));
   await sh(apply);
   await settles(three("ReplicaSet new"), release);
   writeFileSync(file, good);
@@ -138,9 +139,9 @@ describe.skipIf(kubernetesMissing)("a rollout in Kubernetes", { timeout: 180_000
   describe.skipIf(helm === "none")("with the Helm chart", () => {
     // These tests play the kubelet after Helm has returned, so Helm must not wait. pods.nightly.test.ts does.
     const page = readFileSync(join(root, "deploy/helm/README.md"), "utf8");
-    const [one, pool] = Array.from(page.matchAll(/```sh\n(.*?)\n```/gs), ([, line]) =>
-      line!.replace(" --wait", ""),
-    ) as [string, string];
+    const one = /```sh\n(.*?)\n```/s.exec(page)![1]!.replace(" --wait", "");
+    const pool =
+      "helm -n bridge install pool deploy/helm -f values.yaml --set-file config=deploy/kubernetes/pool/isthmus.yaml";
 
     /** Expects the release's image, and a configuration without errors or warnings. */
     async function check(release: string): Promise<void> {
@@ -156,13 +157,14 @@ describe.skipIf(kubernetesMissing)("a rollout in Kubernetes", { timeout: 180_000
       await settles(["StatefulSet old"], "isthmus");
       await check("isthmus");
       const [before] = await pods("isthmus");
-      await sh(`sed s/Orders/Invoices/ deploy/kubernetes/one-bridge/isthmus.yaml | sed -e 's/^/  /' -e '1i config:' > values.yaml
+      await sh(`sed s/Api/Invoices/ deploy/kubernetes/one-bridge/isthmus.yaml | sed -e 's/^/  /' -e '1i config:' > values.yaml
         helm -n bridge upgrade isthmus deploy/helm -f values.yaml`);
       await settles(["StatefulSet new"], "isthmus");
       expect((await pods("isthmus"))[0].pod.metadata.uid).toBe(before.pod.metadata.uid);
     });
 
     it("runs a pool, stops at a bad pod, and can be rolled back", async () => {
+      writeFileSync(join(folder, "values.yaml"), blockWith("deploy", "# values.yaml"));
       await sh(pool);
       await settles(three("ReplicaSet old"), "pool");
       await check("pool");
@@ -172,7 +174,7 @@ describe.skipIf(kubernetesMissing)("a rollout in Kubernetes", { timeout: 180_000
 
     it.each([
       ["", "Set config"],
-      ["--set-file config=deploy/kubernetes/one-bridge/isthmus.yaml --set replicas=2", 'needs "pool: {}"'],
+      ["--set config.clusters.shop.node=a@h,replicas=2", 'needs "pool: {}"'],
       [
         "--set config.pool.name=a,config.clusters.shop.node=a@h,replicas=2",
         "All replicas would be named a@h",

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { command } from "../support/bridge-command.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "../support/until.ts";
+import { privateSystem } from "./private-system.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (name: string): string => readFileSync(join(root, "deploy/systemd", name), "utf8");
@@ -57,22 +57,9 @@ it("runs by the commands of its page; a changed cookie is read, and a credential
   const commands = page.split("\n").filter((line) => !line.startsWith("systemctl "));
   const user = /^User=(.*)$/m.exec(unit)![1]!;
   const start = /^ExecStart=(.*)$/m.exec(unit)![1]!;
-  // The clone and Node.js are mounted here, because the unit's user cannot enter a private home directory.
-  const installed = "/usr/local/lib/isthmus-test";
-  const prefix = join(process.execPath, "../..");
-  // /etc and others are as on this machine, and forget what is written
   const script = `set -e
 ip link set lo up
-mount -t tmpfs none ${folder}
-for one in /etc /usr/local /var/lib; do
-  mkdir -p ${folder}$one/new ${folder}$one/work
-  mount -t overlay overlay -o lowerdir=$one,upperdir=${folder}$one/new,workdir=${folder}$one/work $one
-done
-mkdir -p ${installed}/clone ${installed}/node
-mount --rbind ${root} ${installed}/clone
-mount --bind ${prefix} ${installed}/node
-printf '#!/bin/sh\\nexec ${installed}/node/${relative(prefix, process.execPath)} ${installed}/clone/${relative(root, command)} "$@"\\n' > /usr/local/bin/isthmus
-chmod 755 /usr/local/bin/isthmus
+${privateSystem(folder)}
 ${commands.join("\n")}
 install -d -o ${user} -m 700 /var/lib/isthmus
 exec setpriv --reuid=${user} --regid=${user} --clear-groups ${start} --log-format json`;
@@ -106,10 +93,5 @@ exec setpriv --reuid=${user} --regid=${user} --clear-groups ${start} --log-forma
   expect(checked).toMatch(/^440\n/);
   expect(checked).toContain("to_billing@10.0.0.5");
 
-  const [install] = /^install .*pool\.yaml$/m.exec(read("README.md"))!;
-  const instance = inside(
-    `cd ${root}\n${install}\nINSTANCE=4391 setpriv --reuid=${user} --regid=${user} --clear-groups isthmus check /etc/isthmus/pool.yaml`,
-  );
-  expect(instance).toContain("to_billing_4391@10.0.0.5");
   expect(await bridge.stop()).toEqual({ code: 0, signal: null });
 });

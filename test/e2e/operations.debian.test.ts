@@ -174,10 +174,10 @@ describe("two bridges, joined by a trunk", () => {
     await Promise.all([north.ready(), south.ready()]);
     expect(await shop.eval(CALL)).toBe("3");
     expect(await billing.eval(CALL)).toBe("3");
-    // a pid of the other site is one that can be monitored and spoken to
+    // The example is strict, so a server can be monitored by its name, but not called by its pid.
+    await shop.eval("monitor(process, {orders, 'bridge@127.0.0.1'})");
     const pid = "element(1, gen_server:call({orders, 'bridge@127.0.0.1'}, whoami))";
-    expect(await shop.eval(`gen_server:call(${pid}, {echo, over_there})`)).toBe("over_there");
-    await shop.eval(`W = gen_server:call({orders, 'bridge@127.0.0.1'}, spawn_worker), monitor(process, W)`);
+    expect(await shop.eval(`catch gen_server:call(${pid}, {echo, over_there})`)).toContain("noproc");
     expect(await north.metric('isthmus_trunk_state{site="south",link="shop billing",state="up"}')).toBe(1);
     expect(
       await south.metric('isthmus_trunk_bytes_total{site="north",link="shop billing",direction="in"}'),

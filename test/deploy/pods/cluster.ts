@@ -14,7 +14,7 @@ const exec = promisify(execFile);
 
 /** A Kubernetes cluster that runs real pods, with our image in it. See cluster.sh. */
 export interface Cluster {
-  /** The working directory of scripts. `deploy` in it is the repository's folder. */
+  /** The working directory and home of scripts. `isthmus` in it is the repository. */
   readonly folder: string;
   /** Runs a script on the cluster's node, with `kubectl` and `helm`. @returns its output */
   sh(script: string): Promise<string>;
@@ -33,7 +33,7 @@ export async function startCluster(): Promise<Cluster> {
   await exec(process.execPath, ["scripts/program.mjs", `linux-${architecture}`], { cwd: root });
 
   const folder = mkdtempSync(join(tmpdir(), "isthmus-pods-"));
-  symlinkSync(join(root, "deploy"), join(folder, "deploy"));
+  symlinkSync(root, join(folder, "isthmus"));
   const helm = process.env["ISTHMUS_HELM"] || join(services, "helm");
   const programs = [requireKubernetes(), join(helm, "bin"), join(runtime, "usr/bin"), join(root, "dist")];
   const variables = {

@@ -1,20 +1,17 @@
-%% The application in the test's pods: a server in billing, and callers in shop that go through the pool.
+%% The application in the test's pods: billing's ready process, and callers in shop that go through the pool.
 -module(pod_load).
 -export([serve/0, unserve/0, call/0, start_calls/0, stop_calls/0, bridges/0]).
 
--define(NAME, 'Elixir.MyApp.Orders').
+-define(API, 'Elixir.Billing.Api').
+-define(READY, 'Elixir.Billing.Ready').
 
-serve() -> register(?NAME, spawn(fun answer/0)).
+serve() -> register(?READY, spawn(timer, sleep, [infinity])).
 
-unserve() -> exit(whereis(?NAME), kill).
+unserve() -> exit(whereis(?READY), kill).
 
-answer() ->
-    receive {'$gen_call', From, count} -> gen_server:reply(From, 42) end,
-    answer().
+call() -> catch isthmus_pool:call(?API, charge, [42], 30000).
 
-call() -> catch gen_server:call(isthmus_pool:via_bridge(?NAME), count, 30000).
-
-bridges() -> length(isthmus_pool:bridges(?NAME)).
+bridges() -> length(isthmus_pool:bridges({function, ?API, charge, 1})).
 
 start_calls() -> register(callers, spawn(fun() -> calls(0, []) end)).
 
