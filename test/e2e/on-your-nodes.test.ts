@@ -14,6 +14,7 @@ const UNSEEN = [
   "erlang:hibernate/3",
   "erlang:list_to_pid/1",
   "erlang:pid_to_list/1",
+  "erlang:raise/3",
   "erlang:system_info/1",
   "gen_server:call/3",
   "inet:getopts/2",

@@ -64,7 +64,7 @@ describe.each([
       ),
     ).toBe("true");
     await until(() => clusters.bridge.status().relations === 0, "nothing is left");
-    expect(clusters.b.output).not.toContain("printed");
+    await expect.poll(() => clusters.b.output).toContain("printed");
     expect(clusters.a.output).not.toContain("printed");
   });
 

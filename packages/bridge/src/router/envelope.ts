@@ -8,6 +8,7 @@ import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference, type Term, TermReader } from "@isthmus/etf";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATION } from "../policy/operation.ts";
+import { unlessMalformed } from "../tracing/call-signals.ts";
 import { readTuple } from "./read-tuple.ts";
 
 /** What a signal says about the call that it belongs to. */
@@ -16,12 +17,15 @@ export interface Envelope {
   readonly operation: number;
   /** For a request, the reference of the caller's monitor. */
   readonly request?: Reference | undefined;
+  /** Set for a request that asks a worker for a stream. */
+  readonly isStream?: true;
   /** For a possible answer, the reference of the caller's monitor, as the answering node sees it. */
   readonly answer?: Reference | undefined;
 }
 
 const GEN_CALL = atom("$gen_call");
 const GEN_CAST = atom("$gen_cast");
+const STREAM = atom("$stream");
 const SYSTEM = atom("system");
 const IO_REQUEST = atom("io_request");
 const ERPC = atom("erpc");
@@ -29,6 +33,8 @@ const EXECUTE_CALL = atom("execute_call");
 /** The size of a list's header. */
 const LIST_BYTES = 5;
 const MAP = 116;
+/** The four encodings of an atom, and a reference to the atom cache. */
+const ATOM_TAGS: ReadonlySet<number | undefined> = new Set([100, 115, 118, 119, 82]);
 const PLAIN: Envelope = { operation: OPERATION.INFO };
 const CAST: Envelope = { operation: OPERATION.CAST };
 const head = new TermReader({ maxElements: 16, maxDepth: 4 });
@@ -61,7 +67,18 @@ function readElements(reader: TermReader, size: number): Envelope | undefined {
   const hasCaller = first === IO_REQUEST || (nextByte(reader) === TAG.TUPLE && reader.tupleHeader() === 2);
   if (!hasCaller || isContainer(nextByte(reader))) return undefined;
   reader.skip();
-  return { operation: size === 3 ? operationOf(first) : OPERATION.INFO, request: readTag(reader) };
+  const envelope = { operation: size === 3 ? operationOf(first) : OPERATION.INFO, request: readTag(reader) };
+  const label = first === GEN_CALL && envelope.request !== undefined ? readLabelOfFour(reader) : undefined;
+  return label === STREAM ? { ...envelope, isStream: true } : envelope;
+}
+
+/** Reads the atom at the start of a tuple of four elements, such as `{'$stream', Alias, Window, Request}`. */
+function readLabelOfFour(reader: TermReader): Term | undefined {
+  const { bytes, offset } = reader;
+  if (bytes[offset] !== TAG.TUPLE || bytes[offset + 1] !== 4 || !ATOM_TAGS.has(bytes[offset + 2]))
+    return undefined;
+  reader.tupleHeader();
+  return unlessMalformed(() => reader.atom());
 }
 
 /** The operation of `{Label, From, Request}`. A call to `gen_event` has a pid as its label. */

@@ -32,7 +32,9 @@ export class TrafficMeter {
   }
 
   status(): TrafficStatus[] {
-    const used = this.#unnamed.filter(({ messages, failures }) => messages + failures > 0);
+    const used = this.#unnamed.filter(
+      ({ messages, failures, omittedReports }) => messages + failures + omittedReports > 0,
+    );
     return [...this.#named.values(), ...used].map((one) => one.status());
   }
 }

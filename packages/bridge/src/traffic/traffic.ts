@@ -26,7 +26,11 @@ export interface TrafficStatus {
   readonly answerBytes: number;
   /** Calls that got no answer because the process crashed or was missing, its node was gone, or the caller timed out. */
   readonly failures: number;
-  /** A histogram of the durations of answered calls. See `DURATION_BOUNDS` for its buckets. */
+  /** The calls whose caller stopped waiting. They count in `failures` and in `durations`. Missing before 0.7.0. */
+  readonly abandoned?: number;
+  /** The failures that were not reported on their node, because there were too many. Missing before 0.7.0. */
+  readonly omittedReports?: number;
+  /** A histogram of the durations of answered and abandoned calls. See `DURATION_BOUNDS` for its buckets. */
   readonly durations: readonly number[];
   /** The sum of these durations, in milliseconds. */
   readonly durationMs: number;
@@ -54,7 +58,9 @@ export class Traffic {
   messages = 0;
   bytes = 0;
   failures = 0;
+  omittedReports = 0;
   readonly nodes = new Map<Atom, NodeTraffic>();
+  #abandoned = 0;
   #answerBytes = 0;
   #durationMs = 0;
   readonly #durations: number[] = new Array(DURATION_BOUNDS.length + 1).fill(0);
@@ -65,7 +71,7 @@ export class Traffic {
     this.name = name;
   }
 
-  /** Counts a call as in flight. When the call ends, pass the returned value to `answered` or `failed`. */
+  /** Counts a call as in flight. When the call ends, pass the returned value to one of the methods below. */
   started(name: Atom): NodeTraffic {
     let node = this.nodes.get(name);
     if (node === undefined) {
@@ -77,10 +83,7 @@ export class Traffic {
   }
 
   answered(ms: number, bytes: number, node: NodeTraffic | undefined): void {
-    let at = 0;
-    while (at < DURATION_BOUNDS.length && ms > DURATION_BOUNDS[at]!) at++;
-    this.#durations[at]!++;
-    this.#durationMs += ms;
+    this.#time(ms);
     this.#answerBytes += bytes;
     if (node === undefined) return;
     ended(node, 0);
@@ -95,10 +98,39 @@ export class Traffic {
     node.failures++;
   }
 
+  /** The waiting time counts, because the latency would otherwise improve when the slowest calls time out. */
+  abandoned(ms: number, node: NodeTraffic | undefined): void {
+    this.#abandoned++;
+    this.#time(ms);
+    this.failed(node);
+  }
+
+  /** Ends a stream whose reader has had enough. It has neither failed, nor does its length say anything about latency. */
+  closed(node: NodeTraffic | undefined): void {
+    if (node !== undefined) ended(node, 0);
+  }
+
   status(): TrafficStatus {
-    const { from, to, name, messages, bytes, failures } = this;
-    const [answerBytes, durations, durationMs] = [this.#answerBytes, [...this.#durations], this.#durationMs];
-    return { from, to, name, messages, bytes, answerBytes, failures, durations, durationMs };
+    return {
+      from: this.from,
+      to: this.to,
+      name: this.name,
+      messages: this.messages,
+      bytes: this.bytes,
+      answerBytes: this.#answerBytes,
+      failures: this.failures,
+      abandoned: this.#abandoned,
+      omittedReports: this.omittedReports,
+      durations: [...this.#durations],
+      durationMs: this.#durationMs,
+    };
+  }
+
+  #time(ms: number): void {
+    let at = 0;
+    while (at < DURATION_BOUNDS.length && ms > DURATION_BOUNDS[at]!) at++;
+    this.#durations[at]!++;
+    this.#durationMs += ms;
   }
 }
 

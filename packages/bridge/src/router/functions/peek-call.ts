@@ -34,7 +34,7 @@ function spawned({ module, function: name, arity }: Signal): FunctionCall | unde
   const isCall = module === ERPC && name === EXECUTE_CALL && arity === 4;
   if (!isCall && !(module === ERPC && name === EXECUTE_CAST && arity === 3))
     return { operation: OPERATION.SPAWN, mfa: calledText(module!, name!, arity), leaderAt: -1 };
-  if (reader.bytes[reader.offset] !== TAG.LIST || listLength() !== arity) return undefined;
+  if (reader.bytes[reader.offset] !== TAG.LIST || listLength(reader) !== arity) return undefined;
   reader.offset += 5;
   if (isCall) reader.skip();
   return called(isCall ? OPERATION.CALL : OPERATION.CAST);
@@ -51,14 +51,13 @@ function ofRex(): FunctionCall | undefined {
 
 function called(operation: number): FunctionCall | undefined {
   const [module, name] = [reader.atom(), reader.atom()];
-  const arity = listLength();
+  const arity = listLength(reader);
   if (arity < 0 || arity > 255) return undefined;
   return { operation, mfa: calledText(module, name, arity), leaderAt: -1 };
 }
 
 /** The length of the next term, or -1 if it is not a list. */
-function listLength(): number {
-  const { bytes, offset, end } = reader;
+export function listLength({ bytes, offset, end }: TermReader): number {
   if (bytes[offset] === TAG.NIL && offset < end) return 0;
   if (bytes[offset] === TAG.STRING && offset + 3 <= end) return bytes.readUInt16BE(offset + 1);
   return bytes[offset] === TAG.LIST && offset + 5 <= end ? bytes.readUInt32BE(offset + 1) : -1;

@@ -8,7 +8,7 @@ const EOF = atom("eof");
 const ENOTSUP = tuple(atom("error"), atom("enotsup"));
 
 /**
- * Starts the group leader for functions that are called from another cluster. This process discards their output and
+ * Starts the group leader for called functions whose node has no `user`. This process discards their output and
  * answers reads with `eof`. The caller's own group leader is not safe to use, because an io request can make it run any
  * function.
  */
