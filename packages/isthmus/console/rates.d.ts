@@ -65,6 +65,10 @@ export declare function sharedGroups(entry: {
 }): string;
 /** Formats a count with its noun, such as `1 node` or `2 nodes`. */
 export declare function counted(count: number, what: string): string;
+/** Formats how often something has happened, such as `once` or `2 times`. */
+export declare function times(count: number): string;
+/** Formats an age, such as `just now` or `5 min ago`. */
+export declare function ago(seconds: number): string;
 /** Formats a number briefly, such as `0.4`, `18` or `1.2k`. */
 export declare function short(value: number): string;
 /** Formats a duration, such as `0.8 ms` or `1.2 s`. Undefined becomes a dash. */

@@ -44,7 +44,7 @@ export class Rates {
         messages: perSecond(first, "messages"),
         bytes: perSecond(first, "bytes") + perSecond(first, "answerBytes"),
         failures: perSecond(first, "failures"),
-        answers: now > first.now ? (sum(durations) * 1000) / (now - first.now) : 0,
+        answers: perSecond(first, "answers"),
         median: quantile(durations, bridge.durationBounds, 0.5),
         slowest: quantile(durations, bridge.durationBounds, 0.95),
       };
@@ -60,8 +60,10 @@ export class Rates {
  */
 function withRoute(traffic, route) {
   const isRule = route?.kind === "function" && traffic.messages === 0;
-  const messages = isRule ? sum(traffic.durations) + traffic.failures : traffic.messages;
-  return { ...traffic, messages, isRule, nodes: route?.nodes };
+  // An abandoned call has a duration and is a failure too.
+  const answers = sum(traffic.durations) - (traffic.abandoned ?? 0);
+  const messages = isRule ? answers + traffic.failures : traffic.messages;
+  return { ...traffic, answers, messages, isRule, nodes: route?.nodes };
 }
 
 function nodeRates(current, earlier, ms) {
@@ -93,7 +95,7 @@ export function merged(denials) {
     one.operations.push(operation);
     if (one.operations.length > 1) one.operations = one.operations.filter((word) => word !== "monitor");
     one.count = Math.max(one.count, count);
-    one.ago ||= secondsAgo < 60 ? "just now" : `${Math.floor(secondsAgo / 60)} min ago`;
+    one.ago ||= ago(secondsAgo);
     found.set(key, one);
   }
   return [...found.values()];
@@ -159,6 +161,8 @@ export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+
 /** Formats a count with its noun, such as `1 node` or `2 nodes`. */
 export const counted = (count, what) => `${count} ${what}${count === 1 ? "" : "s"}`;
 
+export const times = (count) => (count === 1 ? "once" : `${count} times`);
+export const ago = (seconds) => (seconds < 60 ? "just now" : `${Math.floor(seconds / 60)} min ago`);
 export const short = (value) => scaled(value, 1000, ["", "k", "M", "G"]);
 export const duration = (ms) => (ms === undefined ? "–" : scaled(ms, 1000, [" ms", " s"]));
 export const size = (bytes) => scaled(bytes, 1000, [" B", " kB", " MB", " GB"]);

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 /** The console's files, by URL path. They are in the `console` folder, next to `src` and `dist`. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
+  "/causes.js": ["causes.js", "text/javascript; charset=utf-8"],
   "/console.css": ["console.css", "text/css; charset=utf-8"],
   "/console.js": ["console.js", "text/javascript; charset=utf-8"],
   "/map.js": ["map.js", "text/javascript; charset=utf-8"],

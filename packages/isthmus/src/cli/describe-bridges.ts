@@ -2,6 +2,7 @@ import { counted } from "../../console/rates.js";
 import type { Readiness } from "../admin/readiness.ts";
 import type { DaemonStatus } from "../admin/status.ts";
 import { printable } from "../log.ts";
+import { describeProblems } from "./describe-problems.ts";
 
 type Answered = DaemonStatus & { readonly url: string; readonly readiness: Readiness };
 
@@ -18,7 +19,12 @@ const SHARED = {
 
 /** The text of `isthmus status` for several bridges. The state comes from other processes, so it is escaped. */
 export function describeBridges(answers: readonly BridgeAnswer[]): string {
-  const rows = [HEADER, ...answers.map(rowOf)].map((row) => row.map(printable));
+  const answered = answers.filter((one) => "readiness" in one);
+  // Only groups need seats.
+  const columns = answered.some(({ bridge }) => bridge?.groups.length)
+    ? HEADER.length
+    : HEADER.indexOf("seats");
+  const rows = [HEADER, ...answers.map(rowOf)].map((row) => row.slice(0, columns).map(printable));
   const widths = HEADER.map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)));
   const table = rows.map((row) =>
     row
@@ -26,7 +32,6 @@ export function describeBridges(answers: readonly BridgeAnswer[]): string {
       .join("  ")
       .trimEnd(),
   );
-  const answered = answers.filter((one) => "readiness" in one);
   const differences = Object.entries(SHARED).flatMap(([what, read]) => {
     const values = [...new Set(answered.map(read))];
     const counts = values.map(
@@ -35,7 +40,11 @@ export function describeBridges(answers: readonly BridgeAnswer[]): string {
     return values.length > 1 ? [`The ${what} differ: ${counts.join(", ")}.`] : [];
   });
   const notes = [...differences, ...answers.flatMap(notesOf)].map(printable);
-  return [...table, ...(notes.length > 0 ? ["", ...notes] : [])].join("\n");
+  const problems = answered.flatMap(({ url, bridge }) => describeProblems(bridge, `${url}: `)).map(printable);
+  return [problems, table, notes]
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join("\n"))
+    .join("\n\n");
 }
 
 function rowOf(answer: BridgeAnswer): string[] {

@@ -11,32 +11,30 @@ export const REASONS = {
   noproc: {
     meaning: "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
     advice:
-      'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the target node answers. On the target node, `Process.whereis(:orders)` must return a pid.',
+      "Run `isthmus status`, which shows denied calls with their fix, and names that are not registered. With a pool, also read the calling node's log, which says why no bridge took the call.",
   },
   noconnection: NO_NODE,
   nodedown: NO_NODE,
   undef: {
     meaning:
-      "The function does not exist, or no route or rule allows it. In the second case, the bridge logs `signal denied`.",
-    advice:
-      'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"` to see whether the function is allowed.',
+      "The function does not exist, no route or rule allows it, or its arguments contain a struct, atom or fun that may not cross. In the last two cases, the bridge logs `signal denied`.",
+    advice: "Run `isthmus status`, which tells these cases apart and shows the fix.",
   },
   timeout: {
     meaning:
       "No reply arrived in time. Either the server is slow, or the network is down and the nodes have not noticed yet.",
     advice:
-      'Run `isthmus tap "shop -> billing orders"` to see whether the call and its reply cross the bridge.',
+      'Run `isthmus status`, which names the slow function or server and its node. `isthmus tap "shop -> billing orders"` then shows each call and its reply.',
   },
   system_limit: {
     meaning: "The signal exceeds one of the bridge's limits.",
     advice:
-      "Look for `signal dropped` in the bridge's log, whose `reason` says which limit was reached. A rule's `rate` or `max_bytes` is logged as `signal denied`.",
+      "Run `isthmus status`, which names the limit. The bridge logs `signal dropped`, or `signal denied` for the `rate` or `max_bytes` of a route or rule.",
   },
   refused: {
     meaning:
       "The call has run, but the policy denied its reply or the process's exit reason, for example because it contains a fun.",
-    advice:
-      "Look for `signal denied` with the operation `reply` in the bridge's log. Its `reason` says which rule would allow it.",
+    advice: "Run `isthmus status`, which shows the denied `reply` and says what would allow it.",
   },
   "Invalid challenge reply": {
     meaning: "The two nodes have different cookies. Isthmus reports this as `HANDSHAKE_COOKIE_REJECTED`.",

@@ -6,6 +6,7 @@ import type { Readiness } from "../../src/admin/readiness.ts";
 import { type Admin, startAdmin } from "../../src/admin/server.ts";
 import type { DaemonStatus } from "../../src/admin/status.ts";
 import { showPool, showStatus } from "../../src/cli/commands/status.ts";
+import { describeProblems } from "../../src/cli/describe-problems.ts";
 import { RUNNING } from "./sample.ts";
 
 const READY: Readiness = { ready: true, state: "running", reasons: [] };
@@ -204,6 +205,7 @@ describe("isthmus status", () => {
     expect(status).toBe(0);
     expect(text).toBe(`isthmus 1.2.3, running for 1d 2h, ready
   shop cannot reach stock of billing.
+${describeProblems(RUNNING.bridge).join("\n")}
 configuration /etc/isthmus/isthmus.yaml
   SHA-256     9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
   certificate clusters.shop.tls.certificate, until 2026-02-03T04:05:06.000Z
@@ -212,13 +214,12 @@ lease berlin (consul)
 cluster shop
   node        bridge@10.0.0.5, port 9100, registered with epmd
   connected   shop1@10.0.0.11, shop2@10.0.0.12 (hidden)
-  forwarded   1000 signals, 2 undeliverable; knows 3 remote node incarnations
-  discovery   hosts failed (DNS_FAILED)
+  forwarded   1000 signals, 2 undeliverable
   missing     shop3@10.0.0.13 (EPMD_UNREACHABLE)
 cluster billing
   node        isthmus-shop@north, no port
   connected   none
-  forwarded   7 signals, 0 undeliverable; knows 0 remote node incarnations
+  forwarded   7 signals
 trunk to south (shop billing)
   state       suspended, wss://south.example/trunk; 512 bytes to send, 0 to deliver
   resumed     4 times, lost once
@@ -232,7 +233,6 @@ between clusters
   route       shop -> billing Billing.Api.* (weight 9): billing1@h, billing2@h (starting)
   open        12 (links, monitors and requests)
   denied      5, 6 more forwarded by policy_mode: log
-  routes[0]: 9 allowed, 0 denied
   groups      shop sees {room,*} (pg) of billing: 2 groups, 11 members, 1 left out
   groups      no connected node of billing runs the pg scope pg
   mirrors     a1@10.0.0.5 in shop stands for a1@10.0.2.1 in audit, port 9200
@@ -275,7 +275,10 @@ between clusters
     await stopped.close();
     const { status, text } = await said(() => showPool([first, second, closed], false));
     expect(status).toBe(1);
-    expect(text.split("\n").map((line) => line.split(/ {2,}/))).toEqual([
+    const problems = [first, second].flatMap((url) => describeProblems(RUNNING.bridge, `${url}: `));
+    const lines = text.split("\n");
+    expect(lines.slice(0, problems.length)).toEqual(problems);
+    expect(lines.slice(problems.length + 1).map((line) => line.split(/ {2,}/))).toEqual([
       ["bridge", "state", "version", "configuration", "pool", "nodes", "seats"],
       [first, "ready", "1.2.3", "9f86d081", "default, sees 2", "shop 2, billing 0", "2"],
       [second, "not ready", "1.3.0", "01234567", "default, sees 2", "shop 2, billing 0", "2"],

@@ -13,6 +13,7 @@ import {
 import type { Readiness } from "../../admin/readiness.ts";
 import type { DaemonStatus } from "../../admin/status.ts";
 import { printable } from "../../log.ts";
+import { describeCalls } from "../describe-problems.ts";
 import { describePool, describeShared, indented } from "../describe-status.ts";
 import { EXIT } from "../exit-status.ts";
 import { askState } from "./status.ts";
@@ -111,6 +112,7 @@ export function describeTop(
     ...(bridge === undefined ? [] : describePool(bridge)),
     "",
     ...denials,
+    ...(bridge === undefined ? [] : describeCalls(bridge)),
     ...describeSlowest(bridge?.tracing?.slowest ?? []),
   ]
     .map(printable)

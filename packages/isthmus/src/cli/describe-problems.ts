@@ -1,0 +1,91 @@
+// The part of `isthmus status` that says what is wrong now. Each string is one line. Names come from peers, so the
+// caller must escape every line, and must not split it.
+
+import type { BridgeStatus, CallProblem, ClusterStatus } from "@isthmus/bridge";
+import { explainCall, explainDenial } from "../../console/causes.js";
+import { ago, counted, merged, readable, times } from "../../console/rates.js";
+import { errorFacts } from "../reference/errors.ts";
+
+type MergedDenial = ReturnType<typeof merged>[number];
+
+/** The bridge remembers failed calls for as long as this, and denials until its next reload. */
+const RECENT_SECONDS = 300;
+/** How many entries of each kind are shown. */
+const MAX_ENTRIES = 8;
+const LABEL_WIDTH = 11;
+
+/** @param prefix starts each heading, to tell several bridges apart */
+export function describeProblems(bridge: BridgeStatus | undefined, prefix = ""): string[] {
+  if (bridge === undefined) return [];
+  return [
+    ...section(`${prefix}cannot connect`, limited(bridge.clusters.flatMap(describeUnconnected))),
+    ...section(`${prefix}in the last 5 minutes`, [...describeRefused(bridge), ...describeCalls(bridge)]),
+  ];
+}
+
+/** The recent calls that have failed, been abandoned or been slow. An older bridge reports none. */
+export function describeCalls({ callProblems = [] }: BridgeStatus): string[] {
+  return (["failed", "abandoned", "slow"] as const).flatMap((kind) =>
+    limited(callProblems.filter((problem) => problem.kind === kind).map(describeCall)),
+  );
+}
+
+function describeCall(problem: CallProblem): string[] {
+  const { kind, target, node, to, count, secondsAgo } = problem;
+  const place = node === undefined ? `in ${to}` : `on ${node}`;
+  return entry(
+    kind,
+    `${readable(target)} ${place}, ${times(count)}, ${ago(secondsAgo)}`,
+    explainCall(problem),
+  );
+}
+
+function describeRefused({ denials = [], drops = [] }: BridgeStatus): string[] {
+  const recent = (all: BridgeStatus["denials"]): MergedDenial[] =>
+    merged(all.filter(({ secondsAgo }) => secondsAgo < RECENT_SECONDS));
+  return [
+    ...limited(
+      recent(denials).map((denial) => describeDenial(denial.forwarded ? "would deny" : "denied", denial)),
+    ),
+    ...limited(recent(drops).map((drop) => describeDenial("dropped", drop))),
+  ];
+}
+
+function describeDenial(label: string, denial: MergedDenial): string[] {
+  const { operations, target, node, count, allow } = denial;
+  const what = `${operations.join(", ")} to ${readable(target)} from ${node}, ${times(count)}, ${denial.ago}`;
+  const fix =
+    allow === undefined ? [] : [`To allow it, add under ${allow.under}:`, ...allow.entry.split("\n")];
+  return entry(label, what, [explainDenial(denial), ...fix]);
+}
+
+function describeUnconnected({ id, topologies }: ClusterStatus): string[][] {
+  return topologies.flatMap(({ topology, nodes, discoveryError }) => {
+    const failed = nodes.flatMap(({ node, state, error }) =>
+      state === "connected" || error === undefined
+        ? []
+        : [entry(id, `${node} (${error})`, explainCode(error))],
+    );
+    if (discoveryError === undefined) return failed;
+    return [entry(id, `discovery ${topology} (${discoveryError})`, explainCode(discoveryError)), ...failed];
+  });
+}
+
+function explainCode(code: string): string[] {
+  const [fact] = errorFacts().get(code) ?? [];
+  return fact === undefined ? [] : [`${fact.meaning} ${fact.advice ?? ""}`.trim()];
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [title, ...lines];
+}
+
+function entry(label: string, summary: string, details: readonly string[] = []): string[] {
+  return [summary, ...details].map((text, at) => `  ${(at === 0 ? label : "").padEnd(LABEL_WIDTH)} ${text}`);
+}
+
+function limited(entries: readonly string[][]): string[] {
+  const more = entries.length - MAX_ENTRIES;
+  const note = more > 0 ? entry("", `and ${counted(more, "other")}, which isthmus status --json lists`) : [];
+  return [...entries.slice(0, MAX_ENTRIES).flat(), ...note];
+}
