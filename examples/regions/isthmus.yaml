@@ -20,6 +20,7 @@ groups:
     phoenix_pubsub: Shop.PubSub
     # Without the session topics, a user who logs out would stay connected in the other regions.
     topics: ["orders:*", "users_sessions:*"]
+    dispatchers: [Phoenix.PubSub, Phoenix.Channel.Server]
     except_topics: ["orders:draft:*"]
   - { <<: *shop, from: us, to: eu }
   - { <<: *shop, from: eu, to: ap }

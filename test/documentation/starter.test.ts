@@ -112,6 +112,7 @@ it("the path quotes the example's code unchanged", () => {
 });
 
 it.each(PATH_PAGES)("%s.md needs none of the advanced terms", (page) => {
-  const prose = pathPage(page).replace(/^```text\n.*?^```|\]\(.*?\)/gms, "");
+  // Quoted output, quoted terms and the targets of links do not count.
+  const prose = pathPage(page).replace(/^```text\n.*?^```|`\{:.*?`|\]\(.*?\)/gms, "");
   expect(prose.match(/\b(signal|rule|proxy pid|mirror|trunk|lease|seat|lane)s?\b/gi)).toBeNull();
 });
