@@ -26,6 +26,13 @@ export function peekCall(signal: Signal): FunctionCall | undefined {
   }
 }
 
+/** Where a request's list of arguments starts in the signal's bytes, and its length. */
+export function peekArguments(
+  signal: Signal,
+): { readonly start: number; readonly count: number } | undefined {
+  return peekCall(signal) && { start: reader.offset, count: listLength() };
+}
+
 /**
  * Reads the function from a spawn request. For `erpc:execute_call(Ref, M, F, Args)` and
  * `erpc:execute_cast(M, F, Args)`, the result is the inner function `M:F`.
