@@ -28,7 +28,7 @@ const LOCAL = { listen: { host: "127.0.0.1" }, epmd: false } as const;
 type Changes = Record<string, unknown> & { readonly web?: object; readonly shop?: object };
 
 export class Scene {
-  readonly #nodes = new Map<string, HiddenNode>();
+  readonly #nodes = new Map<string, Pick<HiddenNode, "port">>();
   readonly #resolver: NodeResolver = (name, within) =>
     staticResolver(Object.fromEntries([...this.#nodes].map(([known, { port }]) => [known, { port: port! }])))(
       name,
@@ -69,7 +69,12 @@ export class Scene {
   async bridge(changes: Changes = {}, id = "a"): Promise<Bridge> {
     const bridge = await startBridge(this.options(changes, id));
     onTestFinished(() => bridge.close());
-    this.#nodes.set(bridge.node("web").name, bridge.node("web"));
+    // A reload may restart the node on another port.
+    this.#nodes.set(bridge.node("web").name, {
+      get port() {
+        return bridge.node("web").port;
+      },
+    });
     return bridge;
   }
 
