@@ -57,7 +57,7 @@ export interface ConnectOptions {
   /**
    * A node that stays silent for this many seconds counts as disconnected. The client pings each node, so this setting
    * does not have to match the cluster's `net_ticktime`.
-   * @default 60
+   * @default 60, but 10 in a cluster with `clients: true`
    */
   readonly tickTimeSeconds?: number | undefined;
   /** Aborts `connect`. */
@@ -167,7 +167,7 @@ async function firstConnection(
       logger,
       balance,
       discovered,
-      tickTimeMs: (options.tickTimeSeconds ?? 60) * 1000,
+      tickTimeSeconds: options.tickTimeSeconds,
       nextName: name && nextName,
     });
     discovered?.follow((found) => connections.use(found));
