@@ -11,6 +11,11 @@ export const CLIENT_LOG = {
       "A node has disconnected. Until the client has reconnected, it sends requests to the other nodes.",
     advice: "If the node was not stopped on purpose, check its log and the network.",
   },
+  "events cannot arrive": {
+    meaning:
+      "No node runs the PubSub, or some nodes broadcast through a bridge of the pool that this client does not reach. A subscription's `ready()` waits meanwhile.",
+    advice: "Follow the advice in `reason`.",
+  },
   "events may be missed": {
     meaning:
       "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",

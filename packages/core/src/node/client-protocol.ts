@@ -1,6 +1,8 @@
 // The words that `@isthmus/client` and the bridge share. docs/contributing/client-protocol.md describes the
 // protocol.
 
+import { atom, type Term } from "@isthmus/etf";
+
 /** The version, and the sizes on which both sides must agree. */
 export const CLIENT_PROTOCOL = { version: 1, tokenBytes: 16, topicsPerMessage: 1000 } as const;
 
@@ -13,6 +15,45 @@ export type ServingState = (typeof SERVING_STATES)[number];
 export const FLOW_STATES = ["changing", "flowing", "stopped"] as const;
 /** One of {@link FLOW_STATES}. */
 export type FlowState = (typeof FLOW_STATES)[number];
+
+/**
+ * How many responsive nodes send a PubSub's broadcasts to one bridge of a pool, and how many to the others. A
+ * client adds these up to find out whether it lacks a bridge. Without a pool, both are 0.
+ */
+export interface Senders {
+  /** `Infinity` for an older bridge that does not say, because it may have all of them. */
+  readonly here: number;
+  readonly elsewhere: number;
+}
+
+/** The content of a `flow` message. */
+export interface FlowReport extends Senders {
+  readonly state: FlowState;
+}
+
+/** Adds up the senders of several nodes, clusters or bridges. */
+export function sumOfSenders(counts: readonly Senders[]): Senders {
+  return {
+    here: counts.reduce((sum, { here }) => sum + here, 0),
+    elsewhere: counts.reduce((sum, { elsewhere }) => sum + elsewhere, 0),
+  };
+}
+
+/** The elements of a `flow` message that follow the PubSub's name. */
+export function writeFlowReport({ state, here, elsewhere }: FlowReport): Term[] {
+  return Number.isFinite(here) ? [atom(state), here, elsewhere] : [atom(state)];
+}
+
+/** The reverse of {@link writeFlowReport}. */
+export function readFlowReport([word, here, elsewhere]: readonly Term[]): FlowReport {
+  const state = FLOW_STATES.find((known) => atom(known) === word) ?? "stopped";
+  if (isCount(here) && isCount(elsewhere)) return { state, here, elsewhere };
+  return { state, here: Number.POSITIVE_INFINITY, elsewhere: 0 };
+}
+
+function isCount(term: Term | undefined): term is number {
+  return typeof term === "number" && Number.isSafeInteger(term) && term >= 0;
+}
 
 /** Why a bridge has not forwarded a request. */
 export type RefusalKind = "no_node" | "limit" | "denied";
