@@ -48,6 +48,19 @@ defmodule Isthmus.PoolTest do
       assert held < waited and waited < duration
     end
 
+    test "says whether a call timed out while it waited", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}))
+      running = async(group, :wait)
+      noted(context, "waiting")
+      assert {:error, %{reason: :timeout, message: message}} = Worker.try_call(group, :pid, 10)
+      assert message =~ "timed out in the queue"
+
+      release(context)
+      Task.await(running, @long)
+      assert {:error, %{reason: :timeout, message: message}} = Worker.try_call(group, :hang, 1000)
+      assert message =~ "did not answer"
+    end
+
     test "uses a program again whose handler was abandoned", %{group: group} = context do
       start(context, 2)
       abandon(context, :hang, "hanging")
@@ -82,6 +95,44 @@ defmodule Isthmus.PoolTest do
       assert error.message =~ ~r/Cannot find module .*late.mjs/
       File.ln_s!(path(), Path.join(folder, "late.mjs"))
       assert Worker.try_call(group, :pid, @long) == Task.await(waiting, @long)
+    end
+
+    test "a broken edit fails every call, and is logged once", %{group: group, tmp_dir: folder} = context do
+      script = Path.join(folder, "run.sh")
+      write = &(File.write!(script <> ".new", &1) && File.rename!(script <> ".new", script))
+      write.("exec node '#{path()}'")
+      start(context, 2, command: ["sh", "run.sh"], cd: folder, watch: ["run.sh"])
+
+      log =
+        capture_log(fn ->
+          write.("echo window is not defined; exit 1")
+          assert {:error, error} = Worker.try_call(group, :pid, :infinity)
+          assert error.message =~ "window is not defined"
+          for _ <- 1..6, do: assert_receive({@exit, _, %{reason: {:status, 1}}})
+        end)
+
+      assert [_, _] = String.split(log, "window is not defined")
+
+      # esbuild deletes the bundle after a syntax error.
+      File.rm!(script)
+      assert {:error, error} = Worker.try_call(group, :pid, :infinity)
+      assert error.message =~ "No such file"
+
+      write.("exec node '#{path()}'")
+      assert {:ok, _} = Worker.try_call(group, :pid, @long)
+    end
+
+    test "watched code recovers without an edit, and then logs its start", %{group: group, tmp_dir: folder} do
+      File.write!(Path.join(folder, "run.sh"), "cat installed && exec node '#{path()}'")
+      start_supervised!({Worker, name: group, command: ["sh", "run.sh"], cd: folder, watch: ["run.sh"]})
+      assert {:error, _} = Worker.try_call(group, :pid, :infinity)
+
+      assert capture_log(fn ->
+               File.write!(Path.join(folder, "new"), "warming up\n")
+               File.rename!(Path.join(folder, "new"), Path.join(folder, "installed"))
+               until(fn -> match?({:ok, _}, Worker.try_call(group, :pid, @long)) end)
+               stop_supervised!({Worker, group})
+             end) =~ "warming up"
     end
 
     test "await: fails the start with the cause", %{group: group, tmp_dir: folder} do
@@ -173,9 +224,56 @@ defmodule Isthmus.PoolTest do
       start(context, 1, max_memory: 200_000_000)
       pid = Worker.call(group, :pid, @long)
       assert Worker.call(group, {:grow, 200_000_000}, @long) == pid
-      assert Worker.call(group, :pid, @long) != pid
+      until(fn -> Worker.call(group, :pid, @long) != pid end)
       assert_receive {@exit, _, %{reason: :max_memory}}
       until(fn -> not running?(pid) end)
+    end
+
+    @tag :tmp_dir
+    test "max_memory ends a program whose successor cannot start", %{group: group, tmp_dir: folder} = context do
+      command = ["sh", "-c", "mkdir started && exec node '#{path()}'"]
+      start(context, 1, command: command, cd: folder, max_memory: 200_000_000)
+      pid = Worker.call(group, {:grow, 200_000_000}, @long)
+
+      for _ <- 1..3, do: assert_receive({@exit, _, %{reason: {:status, 1}}})
+      assert Worker.members(group) == []
+      until(fn -> not running?(pid) end)
+    end
+
+    test "a max_memory that a fresh program exceeds gets one warning", %{group: group} = context do
+      log =
+        capture_log([level: :warning], fn ->
+          start(context, 1, max_memory: 512)
+          pid = Worker.call(group, :pid, @long)
+          until(fn -> Worker.call(group, :pid, @long) != pid end)
+        end)
+
+      assert [_, _] = String.split(log, "max_memory is 512 bytes")
+    end
+
+    test "stopping sends SIGTERM although calls are still queued", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}), shutdown: :infinity)
+      Worker.call(group, :listen, @long)
+      pool = Process.whereis(group)
+      calls = for _ <- 1..2, do: async(pool, :wait, :infinity)
+      noted(context, "waiting")
+      queued(group, 1)
+
+      stop_supervised!(1)
+      assert journal(context) == ["waiting", "signalled"]
+      assert [error: _, error: _] = Task.await_many(calls, @long)
+    end
+
+    test "stopping does not exceed max_calls", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}), shutdown: @long, max_calls: 2)
+      pool = Process.whereis(group)
+      calls = for _ <- 1..3, do: async(pool, :wait)
+      noted(context, "waiting")
+      queued(group, 2)
+
+      spawn_link(fn -> until(fn -> Worker.members(group) == [] end) && release(context) end)
+      stop_supervised!(1)
+      assert [error: %{reason: {:not_started, _}}, ok: _, ok: _] = Enum.sort(Task.await_many(calls, @long))
     end
 
     test "stopping ends abandoned requests and detached helpers", %{group: group} = context do
@@ -217,6 +315,22 @@ defmodule Isthmus.PoolTest do
     assert log =~ "[debug] Pages: line 1\nline 2\n"
     assert length(String.split(log, "[debug]")) < 20
     assert log =~ ~r/\d+ bytes were dropped/ and log =~ "so 5 errors were dropped"
+  end
+
+  test "a printed line is logged before the error that follows it" do
+    output = Worker.Output.new(Worker.Options.validate!(name: Pages, command: ["node"]))
+    log = capture_log(fn -> output |> Worker.Output.print("the props\n") |> Worker.Output.error("no such page") end)
+    assert log =~ ~r/the props.*no such page/s
+  end
+
+  test "a mistake in the options does not show the environment" do
+    env = [{"TOKEN", "hunter2"}]
+    good = [name: Pages, command: ["node"], env: env]
+
+    for options <- [[poolsize: 2] ++ good, [evn: env] ++ good, good ++ good, [{"env", env} | good], Map.new(good)] do
+      error = assert_raise ArgumentError, fn -> Worker.child_spec(options) end
+      refute error.message =~ "hunter2"
+    end
   end
 
   test "a pool can have a via name, and can be called by its pid" do

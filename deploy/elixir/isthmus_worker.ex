@@ -39,15 +39,22 @@ defmodule Isthmus.Worker do
       with the reason. By default the pool does not wait.
     * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
       gets the new code. They are checked before every call, so use it only in development.
-    * `:max_calls` replaces a program after that many calls. With several programs, each is replaced up to a tenth
-      earlier, so that they do not all start at once.
+      If the new code cannot start, calls fail at once with its error, which is logged once.
+    * `:max_calls` is the most calls that one program gets. Its successor starts a tenth early, and calls wait if it
+      is not ready in time. With several programs, each limit is up to a tenth lower, so that they are not all reached
+      at once.
     * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
       of `@isthmus/client`, and does not count the program's child processes.
     * `:json_library` is the default of that option for calls.
 
-  A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
-  and then gets SIGTERM. When the pool stops, a program that still has calls gets SIGTERM after half of `:shutdown`,
-  or after five seconds if that is `:infinity`.
+  For `:max_calls` and `:max_memory`, a program goes on serving until its successor is ready. A quarter of the pool,
+  rounded up, is replaced in this way at a time, so leave memory for that many more programs. A program that exceeds
+  `:max_memory` stops taking calls anyway after 30 seconds or three failed starts, and at once with version 0.6 of the
+  client. After a change to the files in `:watch`, the old programs get no more calls.
+
+  A replaced program finishes its calls and streams, however long they take, and then gets SIGTERM. When the pool stops,
+  a program that still has calls gets SIGTERM after half of `:shutdown`, and the calls that are still queued do not run.
+  With `:infinity`, it gets SIGTERM after five seconds, or later if the queue is still getting shorter.
 
   ## Failures
 
@@ -74,6 +81,7 @@ defmodule Isthmus.Worker do
 
   A stream emits the events of a call, with `:stream` in place of `:call`. `queue_time` is the part of `duration` before
   a replica got the request. The `reason` of a planned exit is `:drained`, `:changed`, `:max_calls` or `:max_memory`.
+  That event is emitted when the successor starts.
   """
   require Logger
 
@@ -342,11 +350,13 @@ defmodule Isthmus.Worker.Attempt do
 
   # The pool may hand the request over until it has read the cancellation, so we look again after its answer.
   defp explain_timeout(attempt) do
-    with true <- waiting?(attempt),
-         {_down, failure} <- Pool.ask(attempt.pid, :health, @explain_ms),
-         true <- waiting?(attempt),
-         do: {:"$no_workers", failure},
-         else: (_ -> :timeout)
+    health = if waiting?(attempt), do: Pool.ask(attempt.pid, :health, @explain_ms)
+
+    case {waiting?(attempt), health} do
+      {true, :up} -> :"$queue_timeout"
+      {true, {_down, failure}} -> {:"$no_workers", failure}
+      _ -> :timeout
+    end
   end
 
   defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil
@@ -761,6 +771,9 @@ defmodule Isthmus.Worker.Error do
   def new({:"$no_workers", failure}) when is_binary(failure),
     do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
 
+  def new(:"$queue_timeout"),
+    do: %__MODULE__{reason: :timeout, message: "the request timed out in the queue, because all programs were busy"}
+
   def new(reason), do: %__MODULE__{reason: reason, message: describe(reason)}
 
   defp describe({:js_error, message}) when is_binary(message), do: message
@@ -889,9 +902,22 @@ defmodule Isthmus.Worker.Options do
 
   @spec validate!(keyword) :: map
   def validate!(given) do
-    options = Keyword.validate!(given, if(given[:name], do: @common ++ @pool, else: @common))
+    unless Keyword.keyword?(given), do: raise(ArgumentError, "the options of Isthmus.Worker must be a keyword list")
+
+    defaults = if given[:name], do: @common ++ @pool, else: @common
+    check_keys!(Keyword.keys(given), Keyword.keys(defaults))
+    options = Keyword.merge(defaults, given)
     for {name, value} <- options, do: check!(name, value)
     Map.new(@pool ++ options)
+  end
+
+  # `Keyword.validate!` would print all the options, including the secrets in `:env`.
+  defp check_keys!(keys, allowed) do
+    case Enum.split_with(keys -- allowed, &(&1 in allowed)) do
+      {[], []} -> :ok
+      {duplicates, []} -> raise ArgumentError, "duplicate keys #{inspect(duplicates)}"
+      {_, unknown} -> raise ArgumentError, "unknown keys #{inspect(unknown)}, the allowed keys are: #{inspect(allowed)}"
+    end
   end
 
   @spec check!(atom, term) :: nil
@@ -949,6 +975,9 @@ defmodule Isthmus.Worker.Output do
   # Logs what a program prints, and its handlers' errors. An overloaded Logger drops the application's own entries too,
   # so lines that arrive together become one entry, and each period has a budget.
   #
+  # With `:watch`, the output of a start is held back for up to one period. If the start fails, the pool logs
+  # it once with the failure, instead of once for each program and each retry.
+  #
   # The owner passes the messages `{Output, timer}` to `timeout/2`.
   require Logger
 
@@ -958,26 +987,47 @@ defmodule Isthmus.Worker.Output do
   # By default, Logger truncates an entry that is a little larger than this.
   @entry_bytes 7800
   @period_ms 5000
-  @budget %{bytes: 128 * 1024, errors: 100}
+  @budget %{bytes: 128 * 1024, errors: 100, prompt_entries: 10}
   @last_lines 20
+  @max_held_bytes 1024 * 1024
+  # This leaves room in an entry for the words about the failure.
+  @last_held_bytes 7000
 
-  defstruct [:options, entry: "", last: [], left: @budget, dropped: %{}]
+  defstruct [:options, :held, entry: "", last: [], left: @budget, dropped: %{}]
 
   @type t :: %__MODULE__{}
 
   @spec new(map) :: t
-  def new(options), do: timeout(%__MODULE__{options: options}, :period)
+  def new(options), do: start_period(%__MODULE__{options: options, held: if(options.watch != [], do: {[], 0})})
 
   @doc "`text` is a line with its end, or a part of a long line."
   @spec print(t, binary) :: t
+  def print(%{held: {lines, bytes}} = output, text) do
+    output = %{output | held: {[text | lines], bytes + byte_size(text)}}
+    if bytes > @max_held_bytes, do: release(output), else: output
+  end
+
   def print(output, text) do
     output = if text in ["", "\n"], do: output, else: %{output | last: Enum.take([text | output.last], @last_lines)}
     if output.options.log_level, do: spend(output, :bytes, byte_size(text), &gather(&1, text)), else: output
   end
 
+  @doc "Logs the lines that were held back, and holds no more."
+  @spec release(t) :: t
+  def release(%{held: nil} = output), do: output
+  def release(%{held: {lines, _bytes}} = output), do: List.foldr(lines, %{output | held: nil}, &print(&2, &1))
+
+  @spec drop_held(t) :: t
+  def drop_held(output), do: %{output | held: nil}
+
+  @doc "Whether both printed lines and the next error are logged, so that their order matters."
+  @spec logs_both?(t) :: boolean
+  def logs_both?(output), do: output.options.log_level != false and output.left.errors > 0
+
   @spec error(t, String.t()) :: t
   def error(output, stack) do
     spend(output, :errors, 1, fn output ->
+      output = flush(output)
       Logger.error("A handler of #{Options.label(output.options)} failed: #{stack}")
       output
     end)
@@ -985,12 +1035,17 @@ defmodule Isthmus.Worker.Output do
 
   @doc "The last lines, even if they were not logged."
   @spec last(t) :: String.t()
+  def last(%{held: {lines, bytes}}) do
+    lines |> Enum.reverse() |> IO.iodata_to_binary() |> binary_part(bytes, -min(bytes, @last_held_bytes)) |> readable()
+  end
+
   def last(output), do: output.last |> Enum.reverse() |> IO.iodata_to_binary() |> readable()
 
   @spec timeout(t, :gather | :period) :: t
   def timeout(output, :gather), do: flush(output)
+  def timeout(output, :period), do: output |> start_period() |> release()
 
-  def timeout(output, :period) do
+  defp start_period(output) do
     Process.send_after(self(), {__MODULE__, :period}, @period_ms)
     report_dropped(output)
     # Each error is an entry of its own, so the programs of a pool share that budget.
@@ -1007,12 +1062,21 @@ defmodule Isthmus.Worker.Output do
   end
 
   defp gather(output, text) do
-    if output.entry == "", do: Process.send_after(self(), {__MODULE__, :gather}, @gather_ms)
+    output = if output.entry == "", do: schedule_flush(output), else: output
     output = if byte_size(output.entry) + byte_size(text) > @entry_bytes, do: flush(output), else: output
     %{output | entry: output.entry <> text}
   end
 
-  defp flush(%{options: options} = output) do
+  # A period's first entries wait only for the lines that have already arrived.
+  defp schedule_flush(output) do
+    message = {__MODULE__, :gather}
+    if output.left.prompt_entries > 0, do: send(self(), message), else: Process.send_after(self(), message, @gather_ms)
+    update_in(output.left.prompt_entries, &(&1 - 1))
+  end
+
+  @doc "Logs the lines that have been gathered."
+  @spec flush(t) :: t
+  def flush(%{options: options} = output) do
     text = readable(output.entry)
     if text != "", do: Logger.log(options.log_level, Options.prefix(options) <> text)
     %{output | entry: ""}
@@ -1041,11 +1105,12 @@ defmodule Isthmus.Worker.Pool do
   use GenServer
   require Logger
 
-  alias Isthmus.Worker.{Error, Options, Queue, Roster, Starts, Ticket, Watch}
+  alias Isthmus.Worker.{Error, Options, Program, Queue, Roster, Starts, Ticket, Watch}
 
   @tick_ms 250
   @poll_ms 20
   @signal_ms 5000
+  @flush_ms 1000
   @max_queued_bytes_per_program 64 * 1024 * 1024
 
   @spec start_link(map) :: GenServer.on_start()
@@ -1087,7 +1152,7 @@ defmodule Isthmus.Worker.Pool do
   def settings(name), do: :persistent_term.get({__MODULE__, name}, nil)
 
   @doc "Returns nil if the pool does not answer."
-  @spec ask(GenServer.server(), :name | :members | :health, timeout) :: term
+  @spec ask(GenServer.server(), :name | :members | :programs | :health, timeout) :: term
   def ask(pool, question, timeout) do
     GenServer.call(pool, question, timeout)
   catch
@@ -1098,16 +1163,43 @@ defmodule Isthmus.Worker.Pool do
   def init(options) do
     Process.flag(:trap_exit, true)
     Logger.metadata(pool: options.name)
-    if options.name, do: :persistent_term.put({__MODULE__, options.name}, %{json_library: options.json_library})
+    if options.name, do: register(options)
     Process.send_after(self(), :tick, @tick_ms)
-    state = %{options: options, queue: Queue.new(), roster: %{}, capacity: nil, stopping?: false}
-    {:ok, Map.merge(state, %{watch: Watch.new(options.watch, options.cd), starts: Starts.new(options)})}
+    watch = Watch.new(options.watch, options.cd)
+
+    state = %{
+      options: options,
+      queue: Queue.new(),
+      roster: %{},
+      watch: watch,
+      starts: Starts.new(options, if(Watch.complete?(watch), do: :written)),
+      capacity: nil,
+      stopping?: false,
+      warned_of_memory?: false
+    }
+
+    {:ok, state}
+  end
+
+  defp register(%{name: name} = options) do
+    # Mix halts without stopping the application, which would lose the output that is still being gathered.
+    unless settings(name), do: System.at_exit(fn _status -> flush_output(name) end)
+    :persistent_term.put({__MODULE__, name}, %{json_library: options.json_library})
+  end
+
+  defp flush_output(name) do
+    for program <- ask(name, :programs, @flush_ms) || [], do: Program.flush_output(program, @flush_ms)
+    Logger.flush()
+  catch
+    # The registry of a `:via` name may be gone.
+    _, _ -> :ok
   end
 
   @impl true
   def handle_call(question, _from, state), do: {:reply, answer(question, state), state}
 
   defp answer(:name, state), do: state.options.name
+  defp answer(:programs, state), do: Map.keys(state.roster)
   defp answer(:members, state), do: if(state.stopping?, do: [], else: Roster.ready(state.roster))
 
   defp answer(:health, %{starts: starts} = state) do
@@ -1121,18 +1213,23 @@ defmodule Isthmus.Worker.Pool do
   defp answer(_other, _state), do: {:error, "Call a pool with Isthmus.Worker.call/3."}
 
   @impl true
-  def handle_info(message, state), do: {:noreply, dispatch(handle(message, state))}
+  def handle_info(message, state), do: {:noreply, message |> handle(state) |> dispatch() |> replace_due()}
 
   # The calls that were accepted are finished first, while the node is still up.
   @impl true
   def terminate(_reason, %{options: options} = state) do
+    schedule_signal(state)
     if options.shutdown != :infinity, do: Process.send_after(self(), :give_up, options.shutdown)
-    signal_at = now() + if(options.shutdown == :infinity, do: @signal_ms, else: div(options.shutdown, 2))
+
     state = %{put_in(state.starts.slots, %{}) | stopping?: true}
     state = run_until(state, &(Queue.size(&1.queue) == 0 or Roster.ready(&1.roster) == []))
-    # A program may need SIGTERM to end its streams, and must get a chance to clean up before it is killed.
-    for {program, _} <- state.roster, do: Process.send_after(program, :signal, signal_at, abs: true)
     run_until(retire_all(state, :shutdown), &(&1.roster == %{}))
+  end
+
+  # A program may need SIGTERM to end its streams, and must get a chance to clean up before it is killed.
+  defp schedule_signal(%{options: %{shutdown: shutdown}} = state) do
+    ms = if shutdown == :infinity, do: @signal_ms, else: div(shutdown, 2)
+    Process.send_after(self(), {:signal, Queue.size(state.queue)}, ms)
   end
 
   defp run_until(state, done?) do
@@ -1197,11 +1294,25 @@ defmodule Isthmus.Worker.Pool do
   # Looking for callers that have exited is cheaper than a monitor for each call.
   defp handle(:tick, state) do
     Process.send_after(self(), :tick, @tick_ms)
+    state = fail_waiting(reload(state))
 
     for call <- Queue.calls(state.queue) ++ Roster.calls(state.roster),
         not Process.alive?(call.caller),
-        reduce: reload(state),
+        reduce: state,
         do: (state -> handle({:cancel, call.id}, state))
+  end
+
+  # Without a time limit, a queue that is getting shorter may be finished first.
+  defp handle({:signal, queued_before}, state) do
+    queued = Queue.size(state.queue)
+
+    if state.options.shutdown == :infinity and queued > 0 and queued < queued_before do
+      schedule_signal(state)
+      state
+    else
+      for {program, _} <- state.roster, do: send(program, :signal)
+      retire_all(state, :shutdown)
+    end
   end
 
   defp handle(:give_up, state) do
@@ -1227,13 +1338,33 @@ defmodule Isthmus.Worker.Pool do
     end
 
     roster = Roster.join(state.roster, program, capacity != nil)
-    %{state | roster: roster, capacity: capacity, starts: Starts.ready(state.starts, program)}
+    state = %{state | roster: roster, capacity: capacity, starts: Starts.ready(state.starts, program)}
+    retire_predecessor(state, Starts.predecessor(state.starts, program))
   end
 
   defp reported({:ready, _capacity}, _retired, state), do: state
   defp reported(:asks, program, state), do: %{state | roster: Roster.ask(state.roster, program)}
   defp reported({:draining, why}, program, state), do: leave(state, program, Starts.replace(state.starts, program, why))
-  defp reported({:failed, why}, program, state), do: leave(state, program, Starts.failed(state.starts, program, why))
+  defp reported({:due, why}, program, state), do: %{state | starts: Starts.due(state.starts, program, why)}
+
+  # A predecessor that leaks must not wait for a successor that cannot start.
+  defp reported({:failed, why}, program, state) do
+    predecessor = Starts.predecessor(state.starts, program)
+    state = leave(state, program, Starts.failed(state.starts, program, why))
+    give_up? = match?({_, :max_memory}, predecessor) and Starts.failing?(state.starts)
+    if give_up?, do: retire_predecessor(state, predecessor), else: state
+  end
+
+  defp reported({:starts_too_large, bytes}, _program, %{options: options} = state) do
+    unless state.warned_of_memory? do
+      Logger.warning(
+        "#{Options.label(options)} uses #{bytes} bytes before its first call, but max_memory is " <>
+          "#{options.max_memory} bytes, so it will be replaced over and over. Raise max_memory"
+      )
+    end
+
+    %{state | warned_of_memory?: true}
+  end
 
   defp reported({:disconnected, served?}, program, state) do
     leave(
@@ -1264,19 +1395,34 @@ defmodule Isthmus.Worker.Pool do
       Ticket.stamp(call.ticket)
       send(program, {:request, call.id, call.ref, call.frame})
       state = %{state | queue: queue, roster: Roster.assign(state.roster, program, call)}
-      dispatch(if spent?(state, program), do: retire(state, program, :max_calls), else: state)
+      dispatch(limit_calls(state, program))
     else
       state
     end
   end
 
   # Calls are spread evenly, so with one limit for all, the programs would all be replaced at the same moment.
-  defp spent?(%{options: %{max_calls: max}, stopping?: false} = state, program) when is_integer(max) do
-    early = if state.options.pool_size > 1, do: :erlang.phash2(program, div(max, 10) + 1), else: 0
-    state.roster[program].count == max - early
+  defp limit_calls(%{options: %{max_calls: max}} = state, program) when is_integer(max) do
+    tenth = div(max, 10)
+    early = if state.options.pool_size > 1, do: :erlang.phash2(program, tenth + 1), else: 0
+
+    case max - early - state.roster[program].count do
+      0 -> retire(state, program, :max_calls)
+      ^tenth -> reported({:due, :max_calls}, program, state)
+      _calls_left -> state
+    end
   end
 
-  defp spent?(_state, _program), do: false
+  defp limit_calls(state, _program), do: state
+
+  defp replace_due(%{starts: %{due: []}} = state), do: state
+  defp replace_due(state), do: %{state | starts: Starts.replace_due(state.starts, Roster.ready(state.roster))}
+
+  defp retire_predecessor(state, nil), do: state
+
+  defp retire_predecessor(state, {program, why}) do
+    if program in Roster.ready(state.roster), do: retire(state, program, why), else: state
+  end
 
   defp requeue(state, call) do
     Ticket.clear(call.ticket)
@@ -1292,9 +1438,27 @@ defmodule Isthmus.Worker.Pool do
 
   defp reload(state) do
     case Watch.check(state.watch) do
-      {:same, watch} -> %{state | watch: watch}
+      {:same, watch} ->
+        %{state | watch: watch}
+
       # The failures of the old code, and their pauses, say nothing about the new code.
-      {:changed, watch} -> %{retire_all(state, :changed) | watch: watch, starts: Starts.new(state.options)}
+      {:changed, watch} ->
+        starts = Starts.new(state.options, if(Watch.complete?(watch), do: :written, else: :deleted))
+        %{retire_all(state, :changed) | watch: watch, starts: starts}
+    end
+  end
+
+  # A developer wants to see a broken edit at once. In other pools, calls wait for a later start to succeed.
+  defp fail_waiting(state) when state.starts.edit == nil or state.stopping?, do: state
+
+  defp fail_waiting(state) do
+    case answer(:health, state) do
+      {:broken, failure} ->
+        for call <- Queue.calls(state.queue), do: fail(state, call, {:"$no_workers", failure})
+        %{state | queue: Queue.new()}
+
+      _ ->
+        state
     end
   end
 
@@ -1326,6 +1490,10 @@ defmodule Isthmus.Worker.Program do
   @grace_ms 1000
   # How long a program that has closed its channel may clean up before it gets SIGTERM.
   @linger_ms 15_000
+  # How long a program that exceeds `:max_memory` may go on serving while it waits for a successor.
+  @overgrown_ms 30_000
+  # How long the lines that were printed before a message may take longer to reach us than that message.
+  @output_lag_ms 2
 
   # `phase` goes from :running through :retiring and :signalled to :killed, and may skip steps.
   defstruct [:options, :pool, :output, :port, :listener, :session, :status, :limit, :connected_at] ++
@@ -1338,6 +1506,14 @@ defmodule Isthmus.Worker.Program do
   @spec start_link(map, timeout) :: GenServer.on_start()
   def start_link(options, limit) do
     GenServer.start_link(__MODULE__, %__MODULE__{options: options, pool: self(), limit: limit})
+  end
+
+  @doc "Logs what the program has printed so far."
+  @spec flush_output(pid, timeout) :: :ok
+  def flush_output(program, timeout) do
+    GenServer.call(program, :flush_output, timeout)
+  catch
+    :exit, _ -> :ok
   end
 
   @impl true
@@ -1376,8 +1552,14 @@ defmodule Isthmus.Worker.Program do
   end
 
   @impl true
+  def handle_call(:flush_output, _from, state) do
+    state = catch_up(state)
+    {:reply, :ok, %{state | output: state.output |> Output.release() |> Output.flush()}}
+  end
+
+  @impl true
   def handle_info(message, state) do
-    state = advance(handle(message, state))
+    state = message |> handle(state) |> release_output() |> advance()
     if state.eof? and state.session == nil, do: {:stop, {:shutdown, :ended}, state}, else: {:noreply, state}
   end
 
@@ -1440,6 +1622,7 @@ defmodule Isthmus.Worker.Program do
   end
 
   defp handle({Output, timer}, state), do: %{state | output: Output.timeout(state.output, timer)}
+  defp handle(:overgrown, state), do: handle(:retire, report(state, {:draining, :max_memory}))
   defp handle(:disconnected, state), do: fail(state, :disconnected, "has stopped serving, but did not exit")
 
   defp handle(:skip_abandoned, %{phase: :signalled, session: %{requests: requests}} = state) when requests != %{} do
@@ -1452,19 +1635,55 @@ defmodule Isthmus.Worker.Program do
   defp handle(:let_go, state), do: handle(:let_go, close_session(state, Map.keys(state.session.requests)))
   defp handle(_other, state), do: state
 
-  defp received({:log, stack}, state), do: %{state | output: Output.error(state.output, stack)}
+  defp received({:log, stack}, state) do
+    state = if Output.logs_both?(state.output), do: catch_up(state), else: state
+    %{state | output: Output.error(state.output, stack)}
+  end
+
+  defp received({:starts_too_large, _bytes} = event, state), do: report(state, event)
   defp received({:closing, started}, state), do: close_session(state, started)
   defp received(:draining, state), do: drained(state)
 
-  defp received(:max_memory, %{options: options} = state) do
-    Logger.info("#{Options.label(options)} is replaced, because it uses more than #{options.max_memory} bytes")
-    handle(:retire, report(state, {:draining, :max_memory}))
+  defp received(:needs_successor, state) do
+    log_memory(state.options)
+    Process.send_after(self(), :overgrown, @overgrown_ms)
+    report(state, {:due, :max_memory})
+  end
+
+  # A client of 0.6 asks for no more calls after this, so it cannot wait for its successor.
+  defp received(:max_memory, state) do
+    log_memory(state.options)
+    handle(:overgrown, state)
   end
 
   defp received(message, state) do
     session = Session.received(state.session, message)
     %{state | session: session, was_ready?: state.was_ready? or session.ready?}
   end
+
+  defp log_memory(options) do
+    Logger.info("#{Options.label(options)} is replaced, because it uses more than #{options.max_memory} bytes")
+  end
+
+  # The output and the channel are separate streams, so a message can overtake the lines before it.
+  defp catch_up(state) do
+    Process.sleep(@output_lag_ms)
+    {:message_queue_len, count} = Process.info(self(), :message_queue_len)
+    read_output(state, count)
+  end
+
+  defp read_output(state, 0), do: state
+
+  defp read_output(%{port: port} = state, max_lines) do
+    receive do
+      {^port, {:data, _}} = message -> read_output(handle(message, state), max_lines - 1)
+    after
+      0 -> state
+    end
+  end
+
+  defp release_output(%{output: %{held: nil}} = state), do: state
+  defp release_output(state), do: if(served?(state), do: %{state | output: Output.release(state.output)}, else: state)
 
   # Without a pause, a program that always drains at once would be started over and over.
   defp drained(state) do
@@ -1545,7 +1764,7 @@ defmodule Isthmus.Worker.Program do
 
   defp fail(state, reason, text) do
     failure = %{reason: reason, text: text, output: Output.last(state.output), served?: served?(state)}
-    report(%{state | reported?: true}, {:failed, failure})
+    report(%{state | reported?: true, output: Output.drop_held(state.output)}, {:failed, failure})
   end
 
   defp report(state, event) do
@@ -1744,7 +1963,7 @@ defmodule Isthmus.Worker.Session do
   @spec new(Channel.t(), pid | nil, pos_integer | :infinity) :: t
   def new(channel, pool, max_memory) do
     Channel.activate(channel)
-    if pool, do: Channel.write(channel, Channel.frame(0, {:hello, max_memory}))
+    if pool, do: Channel.write(channel, Channel.frame(0, {:hello, max_memory, :successor_first}))
     ping(%__MODULE__{channel: channel, pool: pool})
   end
 
@@ -1875,6 +2094,9 @@ defmodule Isthmus.Worker.Starts do
   #
   # There is a slot for each of the `pool_size` programs. Its key is the program's pid, or between two programs the timer
   # that sends the pool `{:timeout, timer, :start}`. A program that drains has no slot, so its successor starts at once.
+  #
+  # A program that nears `:max_calls` or exceeds `:max_memory` is due. When its turn comes, it gives its slot
+  # to a successor, and goes on serving as that slot's predecessor until the successor is ready.
   require Logger
 
   alias Isthmus.Worker.{Optional, Options, Program}
@@ -1884,15 +2106,21 @@ defmodule Isthmus.Worker.Starts do
   # A pool is broken when no program has run for this long, and this many starts have failed.
   @broken_ms 5000
   @broken_starts 3
+  # A bundler deletes its output when a build fails, but may also do so just before it writes the new one.
+  @rewrite_ms 1000
+  # Only this part of a pool is replaced at a time, because each successor needs memory and a core.
+  @replaced_share 0.25
 
-  defstruct [:options, :ran_at, :last_failure, failures: 0, slots: %{}]
+  defstruct [:options, :edit, :ran_at, :last_failure, failures: 0, slots: %{}, due: []]
 
   @type t :: %__MODULE__{}
 
-  @spec new(map) :: t
-  def new(options) do
-    slot = %{pause_ms: @min_pause_ms, limit: options.replace_after, since: nil}
-    Enum.reduce(1..options.pool_size, ran(%__MODULE__{options: options}), fn _, starts -> schedule(starts, slot, 0) end)
+  @doc "`edit` says what last happened to the watched files. It is nil if there are none, or none yet."
+  @spec new(map, :written | :deleted | nil) :: t
+  def new(options, edit) do
+    slot = %{pause_ms: @min_pause_ms, limit: options.replace_after, since: nil, predecessor: nil}
+    starts = ran(%__MODULE__{options: options, edit: edit})
+    Enum.reduce(1..options.pool_size, starts, fn _, starts -> schedule(starts, slot, 0) end)
   end
 
   @spec start(t, reference) :: {pid, t}
@@ -1912,22 +2140,41 @@ defmodule Isthmus.Worker.Starts do
   @spec ran(t) :: t
   def ran(starts), do: %{starts | ran_at: now(), failures: 0, last_failure: nil}
 
-  @doc "Starts the successor of a program that drains."
+  @doc "Starts the successor of a program."
   @spec replace(t, pid, atom) :: t
   def replace(starts, program, reason) when is_map_key(starts.slots, program) do
     {slot, starts} = pop_in(starts.slots[program])
     emit(starts, reason, 0)
-    schedule(ran(starts), %{slot | pause_ms: @min_pause_ms}, 0)
+    schedule(ran(starts), %{slot | pause_ms: @min_pause_ms, predecessor: {program, reason}}, 0)
   end
 
   def replace(starts, _program, _reason), do: starts
+
+  @doc "Lets a program wait for its turn to get a successor."
+  @spec due(t, pid, :max_calls | :max_memory) :: t
+  def due(starts, program, reason), do: %{starts | due: List.keystore(starts.due, program, 0, {program, reason})}
+
+  @doc "Starts the successors whose turn has come. `serving` lists the programs that take calls."
+  @spec replace_due(t, [pid]) :: t
+  def replace_due(starts, serving) do
+    {with_slot, predecessors} = Enum.split_with(serving, &is_map_key(starts.slots, &1))
+    room = ceil(starts.options.pool_size * @replaced_share) - length(predecessors)
+    due = Enum.filter(starts.due, fn {program, _} -> program in with_slot end)
+    {next, waiting} = Enum.split(due, max(room, 0))
+
+    Enum.reduce(next, %{starts | due: waiting}, fn {program, reason}, starts -> replace(starts, program, reason) end)
+  end
+
+  @doc "The program whose slot this one has taken over, and why. It may have exited since."
+  @spec predecessor(t, pid) :: {pid, atom} | nil
+  def predecessor(starts, program), do: starts.slots[program][:predecessor]
 
   @spec failed(t, pid, Program.failure()) :: t
   def failed(starts, program, failure) when is_map_key(starts.slots, program) do
     {slot, starts} = pop_in(starts.slots[program])
     pause_ms = if failure.served?, do: @min_pause_ms, else: slot.pause_ms
     limit = if failure.reason == :start_timeout, do: 2 * slot.limit, else: slot.limit
-    Logger.error(describe(starts, failure, ", and starts again in #{pause_ms} ms"))
+    log_failure(starts, failure, pause_ms)
     emit(starts, failure.reason, pause_ms)
     starts = if failure.served?, do: ran(starts), else: %{starts | failures: starts.failures + 1}
     slot = %{slot | pause_ms: min(2 * pause_ms, @max_pause_ms), limit: limit}
@@ -1941,7 +2188,24 @@ defmodule Isthmus.Worker.Starts do
 
   @doc "Whether waiting is pointless, given that no program is ready."
   @spec broken?(t) :: boolean
-  def broken?(starts), do: starts.failures >= @broken_starts and now() - starts.ran_at >= @broken_ms
+  def broken?(%{edit: nil} = starts), do: failing?(starts) and now() - starts.ran_at >= @broken_ms
+
+  def broken?(starts) do
+    starts.failures >= starts.options.pool_size and (starts.edit == :written or now() - starts.ran_at >= @rewrite_ms)
+  end
+
+  @doc "Whether too many starts have failed for it to be an accident."
+  @spec failing?(t) :: boolean
+  def failing?(starts), do: starts.failures >= @broken_starts
+
+  # Watched code fails in the same way until it is edited. We still retry, since the cause may lie elsewhere.
+  defp log_failure(%{options: %{watch: [_ | _]}} = starts, %{served?: false} = failure, _pause_ms) do
+    if starts.failures == 0, do: Logger.error(describe(starts, failure, ", and is retried quietly until the next edit"))
+  end
+
+  defp log_failure(starts, failure, pause_ms) do
+    Logger.error(describe(starts, failure, ", and starts again in #{pause_ms} ms"))
+  end
 
   defp schedule(starts, slot, ms), do: put_in(starts.slots[:erlang.start_timer(ms, self(), :start)], slot)
 
@@ -1998,6 +2262,10 @@ defmodule Isthmus.Worker.Watch do
     same? = new.stats == old.stats and Enum.all?(old.sums, fn {path, sum} -> sum == (new.sums[path] || sum(path)) end)
     {if(same?, do: :same, else: :changed), new}
   end
+
+  @doc "Whether there are watched files, and every watched path exists."
+  @spec complete?(t) :: boolean
+  def complete?(watch), do: watch.stats != %{} and Enum.all?(watch.paths, &File.exists?/1)
 
   defp look(paths) do
     fresh = System.os_time(:second) - @fresh_seconds

@@ -37,15 +37,22 @@ defmodule Isthmus.Worker do
       with the reason. By default the pool does not wait.
     * `:watch` lists files or folders, relative to `:cd`. When one changes, the programs are replaced, and the next call
       gets the new code. They are checked before every call, so use it only in development.
-    * `:max_calls` replaces a program after that many calls. With several programs, each is replaced up to a tenth
-      earlier, so that they do not all start at once.
+      If the new code cannot start, calls fail at once with its error, which is logged once.
+    * `:max_calls` is the most calls that one program gets. Its successor starts a tenth early, and calls wait if it
+      is not ready in time. With several programs, each limit is up to a tenth lower, so that they are not all reached
+      at once.
     * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
       of `@isthmus/client`, and does not count the program's child processes.
     * `:json_library` is the default of that option for calls.
 
-  A program that is replaced for `:watch`, `:max_calls` or `:max_memory` finishes its calls while its successor starts,
-  and then gets SIGTERM. When the pool stops, a program that still has calls gets SIGTERM after half of `:shutdown`,
-  or after five seconds if that is `:infinity`.
+  For `:max_calls` and `:max_memory`, a program goes on serving until its successor is ready. A quarter of the pool,
+  rounded up, is replaced in this way at a time, so leave memory for that many more programs. A program that exceeds
+  `:max_memory` stops taking calls anyway after 30 seconds or three failed starts, and at once with version 0.6 of the
+  client. After a change to the files in `:watch`, the old programs get no more calls.
+
+  A replaced program finishes its calls and streams, however long they take, and then gets SIGTERM. When the pool stops,
+  a program that still has calls gets SIGTERM after half of `:shutdown`, and the calls that are still queued do not run.
+  With `:infinity`, it gets SIGTERM after five seconds, or later if the queue is still getting shorter.
 
   ## Failures
 
@@ -72,6 +79,7 @@ defmodule Isthmus.Worker do
 
   A stream emits the events of a call, with `:stream` in place of `:call`. `queue_time` is the part of `duration` before
   a replica got the request. The `reason` of a planned exit is `:drained`, `:changed`, `:max_calls` or `:max_memory`.
+  That event is emitted when the successor starts.
   """
   require Logger
 

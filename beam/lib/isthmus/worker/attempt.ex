@@ -87,11 +87,13 @@ defmodule Isthmus.Worker.Attempt do
 
   # The pool may hand the request over until it has read the cancellation, so we look again after its answer.
   defp explain_timeout(attempt) do
-    with true <- waiting?(attempt),
-         {_down, failure} <- Pool.ask(attempt.pid, :health, @explain_ms),
-         true <- waiting?(attempt),
-         do: {:"$no_workers", failure},
-         else: (_ -> :timeout)
+    health = if waiting?(attempt), do: Pool.ask(attempt.pid, :health, @explain_ms)
+
+    case {waiting?(attempt), health} do
+      {true, :up} -> :"$queue_timeout"
+      {true, {_down, failure}} -> {:"$no_workers", failure}
+      _ -> :timeout
+    end
   end
 
   defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil

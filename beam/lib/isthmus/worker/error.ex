@@ -30,6 +30,9 @@ defmodule Isthmus.Worker.Error do
   def new({:"$no_workers", failure}) when is_binary(failure),
     do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
 
+  def new(:"$queue_timeout"),
+    do: %__MODULE__{reason: :timeout, message: "the request timed out in the queue, because all programs were busy"}
+
   def new(reason), do: %__MODULE__{reason: reason, message: describe(reason)}
 
   defp describe({:js_error, message}) when is_binary(message), do: message

@@ -16,9 +16,22 @@ defmodule Isthmus.Worker.Options do
 
   @spec validate!(keyword) :: map
   def validate!(given) do
-    options = Keyword.validate!(given, if(given[:name], do: @common ++ @pool, else: @common))
+    unless Keyword.keyword?(given), do: raise(ArgumentError, "the options of Isthmus.Worker must be a keyword list")
+
+    defaults = if given[:name], do: @common ++ @pool, else: @common
+    check_keys!(Keyword.keys(given), Keyword.keys(defaults))
+    options = Keyword.merge(defaults, given)
     for {name, value} <- options, do: check!(name, value)
     Map.new(@pool ++ options)
+  end
+
+  # `Keyword.validate!` would print all the options, including the secrets in `:env`.
+  defp check_keys!(keys, allowed) do
+    case Enum.split_with(keys -- allowed, &(&1 in allowed)) do
+      {[], []} -> :ok
+      {duplicates, []} -> raise ArgumentError, "duplicate keys #{inspect(duplicates)}"
+      {_, unknown} -> raise ArgumentError, "unknown keys #{inspect(unknown)}, the allowed keys are: #{inspect(allowed)}"
+    end
   end
 
   @spec check!(atom, term) :: nil

@@ -19,6 +19,10 @@ defmodule Isthmus.Worker.Watch do
     {if(same?, do: :same, else: :changed), new}
   end
 
+  @doc "Whether there are watched files, and every watched path exists."
+  @spec complete?(t) :: boolean
+  def complete?(watch), do: watch.stats != %{} and Enum.all?(watch.paths, &File.exists?/1)
+
   defp look(paths) do
     fresh = System.os_time(:second) - @fresh_seconds
     stats = Map.new(Enum.flat_map(paths, &files(&1, [])))
