@@ -21,5 +21,7 @@ export function explainCall({ kind, reason, ms }) {
   if (kind === "slow") return [`the answer took ${duration(ms)}`];
   if (reason.startsWith("error undef at "))
     return [reason, "The node does not have that function. Check its arity, and that it has been deployed."];
+  // The strict boundary writes these reasons, and has reported the failure on its node.
+  if (/^(error|throw|exit .* at) /.test(reason)) return [reason, "Look for the details in that node's log."];
   return [reason];
 }

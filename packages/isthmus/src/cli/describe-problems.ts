@@ -53,7 +53,9 @@ function describeRefused({ denials = [], drops = [] }: BridgeStatus): string[] {
 
 function describeDenial(label: string, denial: MergedDenial): string[] {
   const { operations, target, node, count, allow } = denial;
-  const what = `${operations.join(", ")} to ${readable(target)} from ${node}, ${times(count)}, ${denial.ago}`;
+  // A request for a function can be dropped before it is known to be a call or a cast.
+  const verbs = operations.map((operation) => (operation === "spawn_request" ? "request" : operation));
+  const what = `${verbs.join(", ")} to ${readable(target)} from ${node}, ${times(count)}, ${denial.ago}`;
   const fix =
     allow === undefined ? [] : [`To allow it, add under ${allow.under}:`, ...allow.entry.split("\n")];
   return entry(label, what, [explainDenial(denial), ...fix]);

@@ -1,0 +1,92 @@
+import { atom, tuple } from "@isthmus/etf";
+import { describe, expect, it } from "vitest";
+import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { Call } from "../../src/router/relations/call.ts";
+import { CallProblems } from "../../src/traffic/call-problems.ts";
+import { Callee } from "../../src/traffic/callee.ts";
+import { Traffic } from "../../src/traffic/traffic.ts";
+import { BRIDGE, failure, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+
+const REPORTS = { name: "reports_1", node: BRIDGE };
+
+describe.each(["standard", "strict"] as const)("with the boundary %s", (boundary) => {
+  const start = () => startTwoClusters({ boundary, routes: [ROUTE, { ...ROUTE, name: "reports_*" }] });
+  const problemsOf = (two: TwoClusters) =>
+    two.clusters.bridge.status().callProblems.filter(({ target }) => target === REPORTS.name);
+  const trafficOf = (two: TwoClusters) =>
+    two.clusters.bridge.status().traffic.find(({ name }) => name === "reports_*");
+
+  /** Makes a call, and removes its monitor once the request has arrived. */
+  async function giveUp(two: TwoClusters, request: (alias) => unknown): Promise<void> {
+    const arrived = new Promise((onMessage) => two.billing1.spawn({ name: REPORTS.name, onMessage }));
+    const caller = two.shop1.spawn();
+    const ref = caller.monitor(REPORTS);
+    caller.send(REPORTS, tuple(atom("$gen_call"), tuple(caller.pid, ref), request(caller.alias())));
+    await arrived;
+    caller.demonitor(ref);
+    await two.settled();
+  }
+
+  it("an abandoned call names its exact server and its node", async () => {
+    await using two = await start();
+    await giveUp(two, () => tuple(atom("sum"), 1, 2, 3));
+
+    const callee = { target: "reports_1", node: "billing1@billing" };
+    expect(problemsOf(two)).toMatchObject([{ kind: "abandoned", from: "shop", to: "billing", ...callee }]);
+    expect(trafficOf(two)).toMatchObject({ failures: 1, abandoned: 1 });
+    const lines = two.clusters.log.filter(({ message }) => message === "caller stopped waiting");
+    expect(lines).toMatchObject([{ fields: callee }]);
+  });
+
+  it("a stream that its reader ends is no problem", async () => {
+    await using two = await start();
+    await giveUp(two, (alias) => tuple(atom("$stream"), alias, 8, 1));
+
+    expect(problemsOf(two)).toEqual([]);
+    expect(trafficOf(two)).toMatchObject({ failures: 0, abandoned: 0, durationMs: 0 });
+    const nodes = two.clusters.bridge.status().targets.flatMap((target) => target.nodes);
+    expect(nodes.filter(({ inFlight }) => inFlight !== 0)).toEqual([]);
+  });
+
+  it("a call to a missing server is named once", async () => {
+    await using two = await start();
+    await failure(two.shop1.call(REPORTS, 1));
+    await two.settled();
+    expect(problemsOf(two)).toMatchObject([{ reason: "the process does not exist", count: 1 }]);
+  });
+});
+
+it("the waiting time of an abandoned call counts in the latency", () => {
+  const clock = new FakeClock();
+  const traffic = new Traffic("shop", "billing", "api:*");
+  const call = new Call(clock, true, traffic);
+  clock.advance(5001);
+  call.end("timeout");
+  expect(traffic.status().durationMs).toBe(5001);
+  expect(traffic.status().durations.at(-1)).toBe(1);
+});
+
+it("an answer is slow after one second", () => {
+  const callProblems = new CallProblems(new FakeClock());
+  const direction = { from: { id: "shop", audit: { callProblems } }, to: { id: "billing" } };
+  const callee = new Callee({ direction, node: atom("b@h"), to: atom("orders") });
+  callee.answered(1000);
+  callee.answered(1001);
+  expect(callProblems.recent()).toMatchObject([{ kind: "slow", target: "orders", ms: 1001, count: 1 }]);
+});
+
+it("made-up names stay bounded, push out no other cluster's problems, and expire", () => {
+  const clock = new FakeClock();
+  const problems = new CallProblems(clock);
+  const add = (from: string, target: string) =>
+    problems.add({ kind: "failed", from, to: "b", node: "b@h", target });
+  add("shop", "orders");
+  for (let number = 0; number < 1000; number++) add("partner", `${number}${"x".repeat(250)}`);
+
+  const lengths = problems.recent().map(({ target }) => target.length);
+  expect(lengths).toEqual(["orders".length, ...Array(20).fill(160)]);
+
+  clock.advance(300_000);
+  add("shop", "orders");
+  expect(problems.recent()).toMatchObject([{ target: "orders", count: 1, secondsAgo: 0 }]);
+});

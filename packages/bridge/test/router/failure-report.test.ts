@@ -1,0 +1,81 @@
+// What a node is asked to crash with. test/strict/reports.test.ts shows what real nodes make of it.
+import { SIGNAL } from "@isthmus/core/channel";
+import { atom, encode, parseTerm } from "@isthmus/etf";
+import { expect, it } from "vitest";
+import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { reportOf } from "../../src/router/functions/failure-report.ts";
+import { isCaughtByRex } from "../../src/router/functions/read-crash.ts";
+import { ReportRate } from "../../src/traffic/report-rate.ts";
+import { Traffic } from "../../src/traffic/traffic.ts";
+
+const CALLED = "{api, run, 1, []}";
+const PLACE = '[{file, "api.erl"}, {line, 7}]';
+
+function signalOf(text: string) {
+  const bytes = encode(parseTerm(text));
+  const kind = text.includes("badrpc") ? SIGNAL.SEND : SIGNAL.DOWN;
+  return { kind, bytes, bodyStart: 1, bodyEnd: bytes.length };
+}
+
+const report = (way: string, text: string) =>
+  reportOf(signalOf(text), { way: atom(way), kind: atom("kind") }, "api:run/1");
+
+it.each([
+  ["error", `{tag, error, {oops, 1}, [{api, run, [a], ${PLACE}}]}`, `{oops, 1}, [{api, run, [a], ${PLACE}}]`],
+  ["error", "{tag, error, oops, [{m, f, 0, []}]}", `oops, [{m, f, 0, []}, ${CALLED}]`],
+  ["error", "{tag, error, oops}", `oops, [${CALLED}]`],
+  ["throw", "{tag, throw, 1}", `{nocatch, 1}, [${CALLED}]`],
+  ["exit", "{tag, exit, {bad, 1}}", `{exit, {bad, 1}}, [${CALLED}]`],
+  ["exit", "{bad, signal, 1}", `{exit, {bad, signal, 1}}, [${CALLED}]`],
+  ["error", `{tag, {'$badrpc', {'EXIT', {oops, [${CALLED}]}}}}`, `oops, [${CALLED}]`],
+  ["exit", "{tag, {'$badrpc', {'EXIT', {bad, 1}}}}", `{exit, {bad, 1}}, [${CALLED}]`],
+])("repeats the %s %s", (way, failure, expected) => {
+  expect(report(way, failure)).toEqual(parseTerm(`[error, ${expected}]`));
+});
+
+it("keeps only the parts of a stack that a logger can print without running code", () => {
+  const explained = "{erlang, abs, [a], [{error_info, #{module => erl_erts_errors}}]}";
+  const stack = `[${explained}, 1, {m, f, 256, []}, {m, f, [a | b], []}, {1, f, 0, []},
+    {m, f, 0, [{error_info, #{}}, {error_info, #{module => os}}, {file, 1}, {file, [-1]}, {line, a}]} | tail]`;
+  expect(report("error", `{tag, error, oops, ${stack}}`)).toEqual(
+    parseTerm(`[error, oops, [${explained}, {m, f, 0, []}, ${CALLED}]]`),
+  );
+});
+
+it.each([
+  ["more than 16 KiB", `<<"${"a".repeat(17_000)}">>`],
+  ["a long list", `[${"a,".repeat(50_000)}a]`],
+  ["a large integer", String(2n ** 4200n)],
+  ["nested keys", `${"#{".repeat(6)}1${" => 1}".repeat(6)}`],
+])("reports only the kind and the places of a failure with %s", (_, value) => {
+  const brief = parseTerm(`[error, {too_large_to_report, kind}, [{api, run, 1, ${PLACE}}]]`);
+  expect(report("error", `{tag, error, {kind, ${value}}, [{api, run, [a], ${PLACE}}]}`)).toEqual(brief);
+  expect(report("error", `{tag, error, kind, [{api, run, [${value}], ${PLACE}}]}`)).toEqual(brief);
+  expect(report("exit", `{tag, exit, {kind, ${value}}}`)).toEqual(
+    parseTerm(`[error, {too_large_to_report, {exit, kind}}, [${CALLED}]]`),
+  );
+});
+
+it("does not take a returned badrpc for a failure", () => {
+  expect(isCaughtByRex(signalOf("{tag, {'$badrpc', {'EXIT', a}}}"))).toBe(true);
+  expect(isCaughtByRex(signalOf("{tag, {badrpc, {'EXIT', a}}}"))).toBe(false);
+});
+
+it("reports 20 failures of a route at once and then five a second, and counts the rest", () => {
+  const clock = new FakeClock();
+  const rate = new ReportRate(clock);
+  const [noisy, quiet] = [new Traffic("a", "b", "noisy"), new Traffic("a", "b", "quiet")];
+  const reportedOfHundred = (route: Traffic) => {
+    let reported = 0;
+    for (let left = 100; left > 0; left--) rate.limit(route, () => reported++);
+    return reported;
+  };
+
+  expect(reportedOfHundred(noisy)).toBe(20);
+  clock.advance(1000);
+  expect(reportedOfHundred(noisy)).toBe(5);
+  expect(reportedOfHundred(quiet)).toBe(20);
+  clock.advance(3_600_000);
+  expect(reportedOfHundred(noisy)).toBe(20);
+  expect(noisy.status().omittedReports).toBe(255);
+});

@@ -1,0 +1,61 @@
+import { expect, it } from "vitest";
+import { describeProblems } from "../../src/cli/describe-problems.ts";
+import { describeStatus } from "../../src/cli/describe-status.ts";
+import { RUNNING } from "../admin/sample.ts";
+
+const CALL = { from: "shop", to: "billing", node: "billing1@h", count: 3, secondsAgo: 70 };
+const QUIET = { ...RUNNING.bridge, clusters: [], denials: [] };
+
+const statusWith = (parts: object) =>
+  describeStatus(
+    { ...RUNNING, bridge: { ...QUIET, ...parts } },
+    { ready: true, state: "running", reasons: [] },
+  );
+
+it("explains the nodes that cannot connect, and gives each denial its fix", () => {
+  const text = describeProblems(RUNNING.bridge).join("\n");
+  expect(text).toMatch(/^cannot connect\n {2}shop +discovery hosts \(DNS_FAILED\)/);
+  expect(text).toMatch(/shop3@10.0.0.13 \(EPMD_UNREACHABLE\)\n.*epmd/);
+  expect(text).toContain("It exceeds the rate of policy[0].");
+  expect(text).toMatch(/denied +call to ledger from shop1@10.0.0.11, once, 1 min ago.*add under routes:/s);
+  expect(text).toMatch(/would deny +call to stock/);
+});
+
+it("names failed, abandoned and slow calls", () => {
+  const callProblems = [
+    { ...CALL, kind: "slow", target: "orders", ms: 1500 },
+    { ...CALL, kind: "abandoned", target: "Billing.Api:totals/0", ms: 5000 },
+    { ...CALL, kind: "failed", target: "api:run/1", reason: "exit killed" },
+  ];
+  expect(describeProblems({ ...QUIET, callProblems }).join("\n")).toBe(`in the last 5 minutes
+  failed      api:run/1 on billing1@h, 3 times, 1 min ago
+              exit killed
+  abandoned   Billing.Api.totals/0 on billing1@h, 3 times, 1 min ago
+              the caller stopped waiting after 5.0 s
+  slow        orders on billing1@h, 3 times, 1 min ago
+              the answer took 1.5 s`);
+});
+
+it("leaves out old denials", () => {
+  const denials = RUNNING.bridge.denials.map((denial) => ({ ...denial, secondsAgo: 300 }));
+  expect(describeProblems({ ...QUIET, denials })).toEqual([]);
+});
+
+it("keeps the names that a caller chose few, and on their own lines", () => {
+  const text = statusWith({
+    callProblems: Array(20).fill({ ...CALL, kind: "slow", target: "a\nb\u001b", ms: 1 }),
+  });
+  expect(text.split("a\\u000ab\\u001b on")).toHaveLength(9);
+  expect(text).toContain("and 12 others");
+});
+
+it("counts only the rules that the user wrote, and shows seats only with groups", () => {
+  const rules = ["routes[0]", "default:pids", "policy[0]", "mine"].map((rule) => ({
+    rule,
+    allowed: 1,
+    denied: 0,
+  }));
+  const text = statusWith({ rules, groups: [] });
+  expect(text.match(/\S+(?=: 1 allowed)/g)).toEqual(["policy[0]", "mine"]);
+  expect(text).not.toContain("seat");
+});
