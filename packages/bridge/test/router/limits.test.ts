@@ -61,11 +61,11 @@ it("gives the broadcasts for each site a budget, and reports the fullest one", (
   const limit = new BroadcastLimit();
   limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxBroadcastBytes: 1000 });
   const [slow, other] = [new BroadcastBudget(limit), new BroadcastBudget(limit)];
-  const release = slow.take(600);
+  slow.take(600);
   other.take(100);
   expect([other.refusal(600, "PubSub", "north"), limit.usage]).toEqual([undefined, 0.6]);
   expect([slow.refusal(600, "PubSub", "south")?.code, limit.usage]).toEqual(["BROADCAST_LIMIT", 1]);
-  release();
+  slow.release(600);
   expect([limit.usage, slow.refusal(5000, "PubSub", "south")]).toEqual([0.1, undefined]);
 });
 

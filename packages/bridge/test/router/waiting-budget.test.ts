@@ -11,8 +11,13 @@ function start() {
   room.configure({ ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT });
   const taken: (() => void)[] = [];
   /** @returns false if the message may not be queued */
-  const send = (source: Connection, bytes: number): boolean =>
-    room.accepts(source, bytes) && taken.push(room.take(source, bytes)) > 0;
+  const send = (source: Connection, bytes: number): boolean => {
+    if (!room.accepts(source, bytes)) return false;
+    const signal = { source, sender: undefined, bytes };
+    const chargedBytes = room.take(bytes, signal);
+    taken.push(() => room.release(chargedBytes, signal));
+    return true;
+  };
   return { room, send, taken };
 }
 

@@ -8,19 +8,21 @@ import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
 import type { Clock, Timer } from "@isthmus/wire";
 import { OWN_SHARE } from "../../plan/options.ts";
+import type { Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
 import type { Hop } from "./egress.ts";
 import { TICK_MS } from "./pace.ts";
 import { Accounts, type Payer, payerOf } from "./payer.ts";
+import { queueMemory } from "./queue-memory.ts";
 import type { Shares } from "./shares.ts";
-import { TASK_BYTES, type Task } from "./signal-queue.ts";
+import { type Budget, type QueuedSignal, TASK_BYTES } from "./signal-queue.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** How many times the free space may be held by a process, by a flow, and by a flow when a light process adds to it. */
 const TIMES_FREE = { process: 5, flow: 6, light: 12 };
 /** The part of the budget that is kept for flows with almost nothing waiting. */
 const RESERVE = 1 / 16;
-/** The memory that a lane needs besides its tasks. */
+/** What a lane is charged besides its signals. */
 const LANE_BYTES = 1500;
 
 /** A signal that has to wait. */
@@ -41,7 +43,13 @@ export class LaneBudget {
   /** How many bytes of a connection must be sent before it is read again. */
   readonly #owed = new Accounts<Connection>();
   readonly #paused = new Map<Connection, LaneSignal & { readonly busyBytes: number }>();
-  #hasHuge = false;
+  /** The budgets that {@link LaneBudget.of} has returned. */
+  readonly #budgets = {
+    shared: new WeakMap<Direction, Budget>(),
+    dedicated: new WeakMap<Direction, Budget>(),
+  };
+  /** The one waiting message that is not charged in full. */
+  #huge: QueuedSignal | undefined;
   #timer: Timer | undefined;
 
   constructor(shares: Shares, clock: Clock) {
@@ -85,14 +93,38 @@ export class LaneBudget {
     return this.#dropping.size === 0 ? undefined : this.#dropping.get(payerOf(hop, 0).process);
   }
 
-  /** The budget for a signal's task. */
-  of(signal: LaneSignal): Task["budget"] {
-    return { take: () => this.#take(signal) };
+  /** The budget for a signal. Similar signals get the same object, so that it costs them no memory. */
+  of({ direction, target, isDedicated = false }: LaneSignal): Budget {
+    const budgets = this.#budgets[isDedicated ? "dedicated" : "shared"];
+    const known = budgets.get(direction);
+    if (known !== undefined) return known;
+
+    const inLane = ({ source, sender, bytes }: QueuedSignal): LaneSignal => ({
+      direction,
+      source,
+      sender,
+      target,
+      size: bytes,
+      isDedicated,
+    });
+    const budget: Budget = {
+      take: (bytes, signal) => {
+        const chargedBytes = this.#take(inLane(signal), bytes - signal.bytes);
+        if (this.#isHuge(signal.bytes)) this.#huge = signal;
+        return chargedBytes;
+      },
+      release: (bytes, signal) => {
+        if (this.#huge === signal) this.#huge = undefined;
+        this.#release(inLane(signal), bytes);
+      },
+    };
+    budgets.set(direction, budget);
+    return budget;
   }
 
   #accepts(payer: Payer, free: number): boolean {
     const { laneBytes, shareBytes } = THRESHOLDS;
-    const cost = this.#costOf(payer);
+    const cost = this.#costOf(payer, TASK_BYTES);
     const [own, flow] = [this.#held.of(payer.process) + cost, this.#held.of(payer.flow) + cost];
     if (flow <= laneBytes / OWN_SHARE) return cost <= free;
     const left = free - cost - laneBytes * RESERVE;
@@ -103,33 +135,36 @@ export class LaneBudget {
 
   /** As in the backlog, one message may have any size. */
   #isHuge(size: number): boolean {
-    return !this.#hasHuge && size > THRESHOLDS.laneBytes / 4;
+    return this.#huge === undefined && size > THRESHOLDS.laneBytes / 4;
   }
 
-  #costOf({ process, size }: Payer): number {
-    const overhead = TASK_BYTES + (this.#held.has(process) ? 0 : LANE_BYTES);
-    return overhead + (this.#isHuge(size) ? THRESHOLDS.laneBytes / 4 : size);
+  #costOf({ process, size }: Payer, overhead: number): number {
+    const ofLane = this.#held.has(process) ? 0 : LANE_BYTES;
+    return overhead + ofLane + (this.#isHuge(size) ? THRESHOLDS.laneBytes / 4 : size);
   }
 
   #free({ direction }: Hop): number {
     const { backlogs, laneBytes } = direction.to.limits;
-    return Math.min(THRESHOLDS.laneBytes - this.bytes, backlogs.maxBytes * (1 - backlogs.usage) - laneBytes);
+    const inCluster = backlogs.maxBytes * (1 - backlogs.usage) - laneBytes;
+    return Math.min(THRESHOLDS.laneBytes - this.bytes, inCluster, queueMemory.freeBytes);
   }
 
-  #take(signal: LaneSignal): () => void {
-    const { source } = signal;
+  #take(signal: LaneSignal, overhead: number): number {
     const payer = payerOf(signal, signal.size);
-    const [cost, isHuge] = [this.#costOf(payer), this.#isHuge(signal.size)];
-    if (isHuge) this.#hasHuge = true;
+    const cost = this.#costOf(payer, overhead);
     this.#count(signal, payer, cost);
     if (this.#mustPause(signal)) this.#slowDown(signal, cost);
-    return () => {
-      if (isHuge) this.#hasHuge = false;
-      this.#count(signal, payer, -cost);
-      if (!this.#held.has(payer.process)) this.#dropping.delete(payer.process);
-      this.#owed.add(source, -cost);
-      if (!this.#owed.has(source) || !this.#held.has(source)) this.#resume(source);
-    };
+    return cost;
+  }
+
+  #release(signal: LaneSignal, cost: number): void {
+    const { source } = signal;
+    const payer = payerOf(signal, signal.size);
+    this.#count(signal, payer, -cost);
+    if (!this.#held.has(payer.process)) this.#dropping.delete(payer.process);
+
+    this.#owed.add(source, -cost);
+    if (!this.#owed.has(source) || !this.#held.has(source)) this.#resume(source);
   }
 
   #count({ source, direction }: Hop, { process, flow }: Payer, bytes: number): void {

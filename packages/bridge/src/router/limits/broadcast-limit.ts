@@ -1,4 +1,6 @@
 import { type BridgeLimits, DEFAULT_BRIDGE_LIMITS } from "../../plan/options.ts";
+import { queueMemory } from "../flow/queue-memory.ts";
+import type { Budget } from "../flow/signal-queue.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
 /** Limits the memory of one cluster's broadcasts that wait for slow sites. Each receiving cluster has its own budget. */
@@ -17,7 +19,7 @@ export class BroadcastLimit implements Limit {
 }
 
 /** The broadcasts that wait for one cluster at another site. */
-export class BroadcastBudget {
+export class BroadcastBudget implements Budget {
   readonly #limit: BroadcastLimit;
   #bytes = 0;
   #hasRefused = false;
@@ -37,19 +39,23 @@ export class BroadcastBudget {
 
   /** Checks that one more broadcast may wait. If nothing else is waiting, any size is accepted. */
   refusal(size: number, pubSub: string, cluster: string): Refusal | undefined {
-    this.#hasRefused = !this.isEmpty && this.#bytes + size > this.#limit.max;
+    const isOverLimit = this.#bytes + size > this.#limit.max;
+    this.#hasRefused = !this.isEmpty && (isOverLimit || !queueMemory.hasRoom(size));
     if (!this.#hasRefused) return undefined;
-    const reason = `Too many broadcasts are waiting for ${cluster}, so one of ${pubSub} was dropped. Check the link to that site, forward fewer topics, or raise max_broadcast_bytes.`;
+
+    const remedy = isOverLimit ? "raise max_broadcast_bytes" : "give the bridge more memory";
+    const reason = `Too many broadcasts are waiting for ${cluster}, so one of ${pubSub} was dropped. Check the link to that site, forward fewer topics, or ${remedy}.`;
     return { code: "BROADCAST_LIMIT", reason };
   }
 
-  /** Counts a waiting broadcast. @returns a function that releases its space */
-  take(size: number): () => void {
-    this.#bytes += size;
+  take(bytes: number): number {
+    this.#bytes += bytes;
     this.#limit.inUse.add(this);
-    return () => {
-      this.#bytes -= size;
-      if (this.isEmpty) this.#limit.inUse.delete(this);
-    };
+    return bytes;
+  }
+
+  release(bytes: number): void {
+    this.#bytes -= bytes;
+    if (this.isEmpty) this.#limit.inUse.delete(this);
   }
 }

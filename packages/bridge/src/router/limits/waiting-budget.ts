@@ -1,6 +1,8 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
+import { queueMemory } from "../flow/queue-memory.ts";
+import type { Budget, QueuedSignal } from "../flow/signal-queue.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
 /**
@@ -13,7 +15,7 @@ const SHARE = 2;
  * Limits the memory used by one cluster's signals in stalled queues, where they mostly wait for a node that is being
  * dialed. No single sender can use up all of `maxWaitingBytes`.
  */
-export class WaitingBudget implements Limit {
+export class WaitingBudget implements Limit, Budget {
   readonly #bySource = new Map<Connection, number>();
   #bytes = 0;
   #max = 0;
@@ -46,18 +48,19 @@ export class WaitingBudget implements Limit {
     const limit = this.#max;
     const own = (this.#bySource.get(source) ?? 0) + size;
     const free = limit - this.#bytes;
-    return this.#bytes === 0 || own <= limit / OWN_SHARE || (size <= free && own <= free * SHARE);
+    if (this.#bytes === 0 || own <= limit / OWN_SHARE) return true;
+    return size <= free && own <= free * SHARE && queueMemory.hasRoom(size);
   }
 
-  /**
-   * Counts a waiting signal against the budget.
-   * @returns a function that releases the signal's space
-   */
-  take(source: Connection, size: number): () => void {
+  take(bytes: number, { source }: QueuedSignal): number {
     // A very large message counts as at most half of the limit, which leaves space for other signals.
-    const counted = Math.min(size, this.#max / 2);
+    const counted = Math.min(bytes, Math.ceil(this.#max / 2));
     this.#count(source, counted);
-    return () => this.#count(source, -counted);
+    return counted;
+  }
+
+  release(bytes: number, { source }: QueuedSignal): void {
+    this.#count(source, -bytes);
   }
 
   #count(source: Connection, size: number): void {
