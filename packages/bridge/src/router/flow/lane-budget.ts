@@ -6,7 +6,7 @@
 
 import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
-import type { Clock, Timer } from "@isthmus/wire";
+import type { Clock, Logger, Timer } from "@isthmus/wire";
 import { OWN_SHARE } from "../../plan/options.ts";
 import type { Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
@@ -24,6 +24,10 @@ const TIMES_FREE = { process: 5, flow: 6, light: 12 };
 const RESERVE = 1 / 16;
 /** What a lane is charged besides its signals. */
 const LANE_BYTES = 1500;
+/** A flood keeps half of the budget in use, so a fast receiver gets this much more for a moment of slowness. */
+const FAST_RECEIVER_EXTRA = 1 / 2;
+/** A flood pauses its node many times a second, which is logged only this often. */
+const LOG_PAUSE_MS = 30_000;
 
 /** A signal that has to wait. */
 export interface LaneSignal extends Hop {
@@ -36,6 +40,8 @@ export class LaneBudget {
   bytes = 0;
   readonly #shares: Shares;
   readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #pauseLoggedAt = new WeakMap<Connection, number>();
   /** By process, by flow and by sending connection. */
   readonly #held = new Accounts<string | Connection>();
   /** The processes that are losing their signals, each with the gaps that are about to be reported. */
@@ -52,9 +58,10 @@ export class LaneBudget {
   #huge: QueuedSignal | undefined;
   #timer: Timer | undefined;
 
-  constructor(shares: Shares, clock: Clock) {
+  constructor(shares: Shares, clock: Clock, logger: Logger) {
     this.#shares = shares;
     this.#clock = clock;
+    this.#logger = logger;
   }
 
   /** Whether signals that wait for this connection count towards this budget. */
@@ -63,7 +70,11 @@ export class LaneBudget {
   }
 
   get usage(): number {
-    return this.#dropping.size > 0 ? 1 : this.bytes / THRESHOLDS.laneBytes;
+    return this.#dropping.size > 0 ? 1 : this.bytes / this.#maxBytes;
+  }
+
+  get #maxBytes(): number {
+    return THRESHOLDS.laneBytes * (this.#shares.hasBeenFast ? 1 + FAST_RECEIVER_EXTRA : 1);
   }
 
   /**
@@ -73,18 +84,13 @@ export class LaneBudget {
   refusal(signal: LaneSignal): Refusal | undefined {
     const payer = payerOf(signal, signal.size);
     if (!this.#dropping.has(payer.process)) {
-      if (this.#mayPause(signal) || this.#accepts(payer, this.#free(signal))) return undefined;
+      if (this.#mayPause(signal) || this.#accepts(payer, this.#free(signal, this.#maxBytes)))
+        return undefined;
       if (this.#held.has(payer.process)) this.#dropping.set(payer.process, new Set());
     }
-    const {
-      direction: { from, to },
-      source,
-      sender,
-      target,
-    } = signal;
-    const node = ((sender instanceof Pid && from.nodeOf(sender)) || source.peer).text;
-    const receiver = to.isRemote ? `the trunk to ${to.id}` : target.peer.text;
-    const reason = `A process on ${node} sends more than ${receiver} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
+
+    const node = senderNodeOf(signal);
+    const reason = `A process on ${node} sends more than ${receiverOf(signal)} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
     return { code: "BACKLOG_LIMIT", reason, heavySender: node };
   }
 
@@ -143,10 +149,10 @@ export class LaneBudget {
     return overhead + ofLane + (this.#isHuge(size) ? THRESHOLDS.laneBytes / 4 : size);
   }
 
-  #free({ direction }: Hop): number {
+  #free({ direction }: Hop, maxBytes = THRESHOLDS.laneBytes): number {
     const { backlogs, laneBytes } = direction.to.limits;
     const inCluster = backlogs.maxBytes * (1 - backlogs.usage) - laneBytes;
-    return Math.min(THRESHOLDS.laneBytes - this.bytes, inCluster, queueMemory.freeBytes);
+    return Math.min(maxBytes - this.bytes, inCluster, queueMemory.freeBytes);
   }
 
   #take(signal: LaneSignal, overhead: number): number {
@@ -182,10 +188,10 @@ export class LaneBudget {
     return direction.queues.find(source.peer, target.peer)?.isStalled !== true;
   }
 
-  /** A lone sender is paused at an eighth of the budget. The rest is for moments in which the receiver is slow. */
+  /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
   #mustPause(signal: LaneSignal): boolean {
-    const spare = this.#free(signal) - THRESHOLDS.laneBytes / 2;
-    return this.#held.of(signal.source) * 3 > spare && this.#mayPause(signal);
+    const spare = this.#free(signal) - THRESHOLDS.laneBytes / 4;
+    return this.#held.of(signal.source) > 2 * spare && this.#mayPause(signal);
   }
 
   /** Reads from a node half as fast as its lanes drain. One long pause would time out the calls of its other processes. */
@@ -199,6 +205,18 @@ export class LaneBudget {
     this.#paused.set(source, { ...signal, busyBytes });
     source.pause();
     this.#timer ??= this.#clock.after(TICK_MS, this.#review);
+    this.#logPause(signal);
+  }
+
+  #logPause(signal: LaneSignal): void {
+    const { source, direction } = signal;
+    const now = this.#clock.now();
+    const loggedAt = this.#pauseLoggedAt.get(source);
+    if (loggedAt !== undefined && now - loggedAt < LOG_PAUSE_MS) return;
+
+    this.#pauseLoggedAt.set(source, now);
+    const fields = { cluster: direction.from.id, node: senderNodeOf(signal), receiver: receiverOf(signal) };
+    this.#logger.warn(fields, "node paused");
   }
 
   readonly #review = (): void => {
@@ -214,4 +232,13 @@ export class LaneBudget {
     paused.direction.from.limits.message.fragments.countBusy(-paused.busyBytes);
     source.resume();
   }
+}
+
+function senderNodeOf({ direction, source, sender }: Hop): string {
+  const node = sender instanceof Pid ? direction.from.nodeOf(sender) : undefined;
+  return (node ?? source.peer).text;
+}
+
+function receiverOf({ direction: { to }, target }: Hop): string {
+  return to.isRemote ? `the trunk to ${to.id}` : target.peer.text;
 }

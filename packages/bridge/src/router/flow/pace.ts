@@ -17,12 +17,13 @@ const DECAY = 0.9;
 export class Pace {
   /** Whether the receiver reads below the minimum rate, so that pausing a sender for it would take too long. */
   isSlow = false;
+  /** Whether the receiver has reached the minimum rate since it fell behind. */
+  hasBeenFast = false;
   readonly #connection: Connection;
   readonly #isSite: boolean;
   #recent: number;
   #sent: number;
   #excuses = 0;
-  #hasBeenFast = false;
   #window = { bytes: 0, ticks: 0 };
 
   constructor(connection: Connection, isSite: boolean) {
@@ -36,7 +37,7 @@ export class Pace {
   get room(): number {
     // A trunk with an empty send window accepts a lot of data at once, even on a slow line. So we keep its backlog small
     // unless it has been measured as fast.
-    if (this.#isSite && (this.isSlow || !this.#hasBeenFast)) return THRESHOLDS.shareBytes;
+    if (this.#isSite && (this.isSlow || !this.hasBeenFast)) return THRESHOLDS.shareBytes;
     const recent = this.#recent + this.#connection.sent - this.#sent;
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
   }
@@ -51,7 +52,7 @@ export class Pace {
     if (unsent > 0) window.ticks++;
     const hasRead = window.bytes >= (this.#isSite ? THRESHOLDS.siteReadBytes : THRESHOLDS.nodeReadBytes);
     if (!hasRead && window.ticks < WINDOW_TICKS[this.#isSite ? "site" : "node"]) return;
-    this.#hasBeenFast ||= hasRead;
+    this.hasBeenFast ||= hasRead;
     if (hasRead && this.#isSite) this.#excuses = SITE_EXCUSES;
     this.isSlow = !hasRead && this.#excuses-- <= 0;
     this.#window = { bytes: 0, ticks: 0 };
