@@ -52,6 +52,10 @@ export class Sites {
     return Array.from(this.#links.values(), ({ trunk }) => trunk.status());
   }
 
+  statusOf(cluster: RemoteCluster): TrunkStatus | undefined {
+    return this.#links.get(cluster)?.trunk.status();
+  }
+
   /**
    * Listens for other sites and connects to them. Anything that has not changed keeps running. A session
    * survives a change of addresses, certificates or listeners, but not a change of secret.

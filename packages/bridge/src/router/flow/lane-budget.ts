@@ -5,10 +5,10 @@
 // hold only a multiple of the space that is still free, so the heaviest is refused first, and leaves space for the others.
 
 import type { Connection } from "@isthmus/core";
-import { Pid } from "@isthmus/etf";
+import { type Atom, Pid } from "@isthmus/etf";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
 import { OWN_SHARE } from "../../plan/options.ts";
-import type { Direction } from "../cluster.ts";
+import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
 import type { Hop } from "./egress.ts";
 import { TICK_MS } from "./pace.ts";
@@ -90,7 +90,8 @@ export class LaneBudget {
     }
 
     const node = senderNodeOf(signal);
-    const reason = `A process on ${node} sends more than ${receiverOf(signal)} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
+    const receiver = describeReceiver(signal.direction.to, signal.target.peer);
+    const reason = `A process on ${node} sends more than ${receiver} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
     return { code: "BACKLOG_LIMIT", reason, heavySender: node };
   }
 
@@ -215,8 +216,8 @@ export class LaneBudget {
     if (loggedAt !== undefined && now - loggedAt < LOG_PAUSE_MS) return;
 
     this.#pauseLoggedAt.set(source, now);
-    const fields = { cluster: direction.from.id, node: senderNodeOf(signal), receiver: receiverOf(signal) };
-    this.#logger.warn(fields, "node paused");
+    const receiver = describeReceiver(direction.to, signal.target.peer);
+    this.#logger.warn({ cluster: direction.from.id, node: senderNodeOf(signal), receiver }, "node paused");
   }
 
   readonly #review = (): void => {
@@ -239,6 +240,7 @@ function senderNodeOf({ direction, source, sender }: Hop): string {
   return (node ?? source.peer).text;
 }
 
-function receiverOf({ direction: { to }, target }: Hop): string {
-  return to.isRemote ? `the trunk to ${to.id}` : target.peer.text;
+/** How the log names a receiving node. The node at the other end of a trunk means nothing to users. */
+export function describeReceiver(cluster: BridgedCluster, node: Atom): string {
+  return cluster.isRemote ? `the trunk to ${cluster.id}` : node.text;
 }
