@@ -174,8 +174,8 @@ This page lists every key of \`isthmus.yaml\` and [\`form.yaml\`](#isthmus-form)
 a name of your choice. [Strategy options](strategies.md) have their own page. These rules apply to the whole file:
 
 - Unknown keys are errors. Top-level keys that start with \`x-\` are ignored, so you can define YAML anchors there and merge them with \`<<: *name\`.
-- Write a list as \`[a, b]\` or with dashes. A list with one entry needs no brackets. If a name really contains a space or a comma, write it as an atom: \`':"a name"'\`.
-- Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
+- Write a list as \`[a, b]\` or with dashes. A single name or pattern needs no brackets, except under \`discovery.hosts\`. If a name really contains a space or a comma, write it as an atom: \`':"a name"'\`.
+- Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty and is not a secret. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
 - A secret can be given in [several ways](../guides/tls.md#where-secrets-go).
 - A relative path starts from the file's folder, and \`~/\` from the home folder. This includes paths in strategy options and the program of a \`command\`, but not its arguments or a shell command.
 - The file must be UTF-8. It can have up to 8 MiB, 3 million YAML tokens (about 100,000 routes), 100 levels of nesting, and a million values after aliases are expanded. A certificate or secret file can have up to 1 MiB.

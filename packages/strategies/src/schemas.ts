@@ -75,10 +75,14 @@ export const text = textOf("a non-empty string");
 /** The path of a file or folder. */
 export const filePath: Schema<string> = Object.assign(textOf("a path"), { holds: "path" });
 
-/** A whole number. Strings of digits are accepted too, because environment variables are strings. */
+/** A whole number. Strings of digits are accepted too, because environment variables and `1_000` are strings. */
 export function whole(min: number, max: number, what = "a whole number"): Schema<number> {
   const message = `must be ${what} from ${min} to ${max}.`;
-  const digits = v.pipe(v.string(), v.regex(/^\s*-?\d+\s*$/, message), v.transform(Number));
+  const digits = v.pipe(
+    v.string(),
+    v.regex(/^\s*-?\d+(?:_\d+)*\s*$/, message),
+    v.transform((text) => Number(text.replaceAll("_", ""))),
+  );
   const number = v.union([v.number(), digits], message);
   return v.pipe(number, v.integer(message), v.minValue(min, message), v.maxValue(max, message));
 }

@@ -35,12 +35,20 @@ const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
 /** A schema for a map with fixed keys. Unknown keys are errors. */
 export const map = <const T extends v.ObjectEntries>(entries: T) =>
   v.pipe(
-    v.custom<Record<string, unknown>>(isRecord, "must be a map of keys and values."),
+    v.custom<Record<string, unknown>>(isRecord, `must be a map, such as ${exampleOf(entries)}.`),
     v.strictObject(entries, ({ expected, path }) => {
       const key = String(path?.at(-1)?.key);
       return expected === "never" ? unknownKey(key, entries) : `lacks the key ${key}.`;
     }),
   );
+
+/** A map with the required keys. */
+function exampleOf(entries: v.ObjectEntries): string {
+  const keys = Object.keys(entries);
+  const required = keys.filter((key) => entries[key]!.type !== "optional");
+  if (required.length === 0) return `{} or { ${keys[0]}: ... }`;
+  return `{ ${required.map((key) => `${key}: ...`).join(", ")} }`;
+}
 
 function unknownKey(key: string, entries: v.ObjectEntries): string {
   const known = Object.keys(entries);

@@ -2,17 +2,38 @@
 const MAX_NESTING = 16;
 const NAME_AND_DEFAULT = /^([A-Za-z_][A-Za-z0-9_]*)(?::-(.*))?$/s;
 
-const MALFORMED = `has a "\${" without a valid variable name. Write \${NAME} or \${NAME:-default}, or $\${ for a literal "\${".`;
+/** What a variable stands for. We never advise a default for a secret, because anyone could read or guess it. */
+export type VariableUse = "setting" | "secret" | "listed cookie";
+
+/** Says why a reference cannot be replaced. `name` is undefined if the reference is malformed. */
+export function explainVariable(name: string | undefined, use: VariableUse, isEmpty: boolean): string {
+  if (name === undefined) {
+    const forms = use === "setting" ? "${NAME} or ${NAME:-default}" : "${NAME}";
+    return `has a "\${" without a valid variable name. Write ${forms}, or $\${ for a literal "\${".`;
+  }
+
+  const advice = {
+    setting: `Set it, or write \${${name}:-default}.`,
+    secret: "Set it.",
+    "listed cookie": `Set it, or write "\${${name}:-}" to skip this cookie while the variable is empty.`,
+  };
+  return `needs the environment variable ${name}, which is ${isEmpty ? "empty" : "not set"}. ${advice[use]}`;
+}
+
+/** Whether a text has a variable whose default is written out, as in `${NAME:-text}`. */
+export function hasLiteralDefault(text: string): boolean {
+  return /(?<!\$)\$\{\w+:-(?!\}|\$\{)/.test(text);
+}
 
 /**
  * Replaces `${NAME}` and `${NAME:-default}` with environment variables. `$${` is a literal `${`. A default may contain variables, but a
  * variable's value is not expanded again. An empty variable counts as unset, as it does for `:-` in a shell.
- * @param fail is called with an error message for each reference that cannot be replaced
+ * @param fail is called for each reference that cannot be replaced, with the variable's name unless it is malformed
  */
 export function expandVariables(
   text: string,
   env: Readonly<Record<string, string | undefined>>,
-  fail: (message: string) => void,
+  fail: (name?: string) => void,
   nesting = 0,
 ): string {
   let expanded = "";
@@ -26,14 +47,11 @@ export function expandVariables(
     const end = closingBrace(text, at);
     const [, name, otherwise] = (end > at && NAME_AND_DEFAULT.exec(text.slice(at + 2, end))) || [];
     if (name === undefined || nesting > MAX_NESTING) {
-      fail(MALFORMED);
+      fail();
       return text;
     }
     const value = env[name] || (otherwise && expandVariables(otherwise, env, fail, nesting + 1));
-    if (value === undefined)
-      fail(
-        `needs the environment variable ${name}, which is not set. Set it, or write \${${name}:-default}.`,
-      );
+    if (value === undefined) fail(name);
     expanded += text.slice(done, at) + (value ?? text.slice(at, end + 1));
     done = end + 1;
   }

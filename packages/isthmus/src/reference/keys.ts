@@ -39,7 +39,8 @@ function within(shape: Shape, path: string, around: NonNullable<Shape["entries"]
 
 function factOf(path: string, shape: Shape): KeyFact {
   const { type, default: given, description = "" } = shape;
-  const need = type === "optional" ? "" : "Required. ";
+  // A key that only one form of a map needs says so itself.
+  const need = type === "optional" || description.includes("Required only") ? "" : "Required. ";
   const byDefault = given === undefined || typeof given === "object" ? "" : ` Default: \`${given}\`.`;
   return { path, description: `${need}${description}${byDefault}` };
 }

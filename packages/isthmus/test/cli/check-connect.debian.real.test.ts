@@ -105,6 +105,7 @@ it("finds a Phoenix.PubSub by its worker, and fails for a misspelled one", async
   const [right, wrong] = [await check(entry("Shop.PubSub")), await check(entry("Shop.Pubsub"))];
   expect(right.stdout).toContain(`shop -> billing Shop.PubSub: runs on ${ONE}`);
   expect(wrong.stdout + wrong.stderr).toContain("Did you mean Shop.PubSub?");
+  expect(wrong.stdout).toMatch(/failed, because --connect found the problems above.\n$/);
   expect([right.status, wrong.status]).toEqual([0, 1]);
 });
 

@@ -53,3 +53,9 @@ it("check prints no control characters from the file", async () => {
   const { output } = await run(`${RUN}policy: [{ action: deny, id: "a\\e[2Jb", names: c }]`);
   expect(output).toContain("a\\u001b[2Jb");
 });
+
+it("check --explain says that it has not seen the arguments", async () => {
+  const text = `${RUN}routes: [{ from: shop, to: billing, name: orders, node: billing@10.0.0.6 }]`;
+  const { output } = await run(text, { explain: "shop -> billing call orders" });
+  expect(output).toMatch(/allowed.*not seen the arguments.*isthmus status/s);
+});

@@ -200,7 +200,7 @@ watch_config: true
     ],
     ["{ action: allow, pid: true, rate: { burst: 5 } }", "policy[0].rate: lacks the key per_second."],
     ["{ id: a, action: deny }\n  - { id: a, action: deny }", "policy[1].id: is also the id of policy[0]"],
-    ["deny", "policy[0]: must be a map of keys and values."],
+    ["deny", "policy[0]: must be a map, such as { action: ... }."],
   ])("reports the problem of the rule %s", async (rule, expected) => {
     const { problems } = await problemsOf(`${SMALL}policy:\n  - ${rule}\n`);
     expect(problems.map((problem) => problem.replace(/^\d+:\d+ /, "")).join("\n")).toContain(expected);
@@ -312,7 +312,7 @@ routes: [{ from: shop, to: billing, name: "\${WHO}-\${WHO}", node: "x@\${HOST}" 
       .replace("[shop1@10.0.0.11]", '["shop1@${OTHER}", shop2]');
     expect((await problemsOf(text)).problems).toEqual([
       "3:11 clusters.shop.node: needs the environment variable HOST, which is not set. Set it, or write ${HOST:-default}.",
-      "4:13 clusters.shop.cookie: needs the environment variable SHOP_COOKIE, which is not set. Set it, or write ${SHOP_COOKIE:-default}.",
+      "4:13 clusters.shop.cookie: needs the environment variable SHOP_COOKIE, which is not set. Set it.",
       "5:26 clusters.shop.discovery.hosts[0]: needs the environment variable OTHER, which is not set. Set it, or write ${OTHER:-default}.",
       "5:44 clusters.shop.discovery.hosts[1]: is not a node name: it has no '@'. Write it as name@host.",
     ]);
@@ -320,7 +320,7 @@ routes: [{ from: shop, to: billing, name: "\${WHO}-\${WHO}", node: "x@\${HOST}" 
 
   it.each(["${}", "${1A}", "${A-b}", "${A", "x${ A }"])("is not guessed from %s", async (text) => {
     expect((await problemsOf(small("abc", JSON.stringify(text)), { env: { A: "x" } })).problems).toEqual([
-      '4:13 clusters.shop.cookie: has a "${" without a valid variable name. Write ${NAME} or ${NAME:-default}, or $${ for a literal "${".',
+      '4:13 clusters.shop.cookie: has a "${" without a valid variable name. Write ${NAME}, or $${ for a literal "${".',
     ]);
   });
 });
@@ -328,7 +328,7 @@ routes: [{ from: shop, to: billing, name: "\${WHO}-\${WHO}", node: "x@\${HOST}" 
 describe("problems", () => {
   const cases: [what: string, text: string, ...problems: string[]][] = [
     ["an empty file", "", "1:1 : The file lacks the key clusters."],
-    ["a list", "- a", "1:1 : The file must be a map of keys and values."],
+    ["a list", "- a", "1:1 : The file must be a map, such as { clusters: ... }."],
     [
       "a cluster too few",
       small(/ {2}billing:[\s\S]*cookie: def\n/.exec(SMALL)![0], "").replace(/routes:[\s\S]*/, ""),
@@ -572,7 +572,7 @@ describe("problems", () => {
     [
       "a route that is a word",
       small("{ from: shop, to: billing, name: orders, node: billing1@10.0.1.21 }", "orders"),
-      "10:5 routes[0]: must be a map of keys and values.",
+      "10:5 routes[0]: must be a map, such as { from: ..., to: ... }.",
     ],
     [
       "routes that are no list",
@@ -584,7 +584,11 @@ describe("problems", () => {
       `${SMALL}log: { level: loud }`,
       "11:15 log.level: must be one of debug, info, warn, error, silent.",
     ],
-    ["a map that is a number", `${SMALL}shutdown: 5`, "11:11 shutdown: must be a map of keys and values."],
+    [
+      "a map that is a number",
+      `${SMALL}shutdown: 5`,
+      "11:11 shutdown: must be a map, such as {} or { drain_seconds: ... }.",
+    ],
     [
       "a time without end",
       `${SMALL}shutdown: { drain_seconds: 100000 }`,

@@ -124,7 +124,7 @@ silent_after_ms: 0
       ],
       pool: {},
       silentAfterMs: 0,
-      warnings: [],
+      warnings: [{ name: "no_discovery" }],
     });
   });
 
