@@ -8,14 +8,19 @@ import type { Router } from "../router/router.ts";
  * host names from its configuration or from discovery. Other nodes are dialed at the address that they last connected
  * from. A node that has never connected, such as the remote shell `rem-1a2b-shop@web1`, is dialed at the address of
  * another node on the same host.
+ *
+ * An IP address in a name is dialed as it is, unless the cluster is untrusted and could thus choose any address.
  * @throws Error if nothing is known about the node's host
  */
 export function endpointToDial(
   node: NodeName,
-  cluster: Pick<Router, "endpointOf" | "dials" | "connected">,
+  cluster: Pick<Router, "endpointOf" | "dials" | "connected" | "restricted">,
 ): { readonly host: string; readonly port: number | undefined } {
-  const { host = node.host, port } = cluster.endpointOf(node.full) ?? {};
-  if (isIP(host) > 0 || cluster.dials(node.full)) return { host, port };
+  const discovered = cluster.endpointOf(node.full);
+  const { host = node.host, port } = discovered ?? {};
+  const isTrustedAddress = isIP(host) > 0 && (discovered !== undefined || cluster.restricted === undefined);
+  if (isTrustedAddress || cluster.dials(node.full)) return { host, port };
+
   const { seen } = cluster.connected;
   const known = seen.get(internWeakly(node.full));
   if (known !== undefined) return { host: known.address, port };

@@ -1,16 +1,14 @@
 import { type Atom, Pid, Reference } from "@isthmus/etf";
 import { IDENTIFIER, type IdentifierTranslator, RawIdentifier } from "@isthmus/etf/raw";
-import type { CreationMap, RemoteNode } from "./creation-map.ts";
+import { type CreationMap, isConnectedNode, type KnownNodes, type RemoteNode } from "./creation-map.ts";
 
 /** The part of a cluster that the translation of identifiers needs. */
-export interface ClusterNames {
+export interface ClusterNames extends KnownNodes {
   /** The bridge's node name and creation in this cluster. */
   readonly self: Atom;
   readonly creation: number;
   /** The proxies of remote processes in this cluster. */
   readonly map: CreationMap<ClusterNames>;
-  /** A node's current creation, or 0 if the node is not connected. */
-  creationOf(node: Atom): number;
   /** Whether this cluster and `other` have full trust. */
   trusts(other: ClusterNames): boolean;
   /** Connects to a node that we know only from a pid. @returns undefined if there is nothing to wait for */
@@ -167,7 +165,7 @@ export class Translator implements IdentifierTranslator {
     const to = this.#to;
     const known = to.map.find(cluster, node, creation);
     if (known !== undefined) return known;
-    const isConnected = node === cluster.self || cluster.creationOf(node) === creation;
+    const isConnected = node === cluster.self || isConnectedNode(cluster, node, creation);
     const by = isConnected ? undefined : ([this.#from, this.sender] as const);
     const added = to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
     // With full trust, a pid must look the same every time it crosses. So connect to the node first, which starts the

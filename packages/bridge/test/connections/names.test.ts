@@ -39,3 +39,20 @@ it("dials a remote shell at the address of its host's nodes, and looks up no unk
   for (const node of ["a@web2", "a@eb1"])
     expect(() => hostOf(node)).toThrow("no known node runs on the host");
 });
+
+it("dials no address that an untrusted cluster has chosen", () => {
+  const cluster = {
+    endpointOf: () => undefined,
+    dials: (node: string) => node === "listed@10.0.0.1",
+    connected: { seen: new Map([[atom("claims@10.0.0.2"), { address: "10.0.0.66", isBridge: false }]]) },
+    restricted: {},
+  };
+  const hostOf = (node: string) => endpointToDial(parseNodeName(node), cluster as never).host;
+
+  expect(["listed@10.0.0.1", "claims@10.0.0.2", "other@10.0.0.2"].map(hostOf)).toEqual([
+    "10.0.0.1",
+    "10.0.0.66",
+    "10.0.0.66",
+  ]);
+  for (const node of ["other@10.0.0.3", "other@fd00::3"]) expect(() => hostOf(node)).toThrow("does not dial");
+});

@@ -195,3 +195,20 @@ it("places an unknown sender on the node of its connection, unless that node is 
   expect(there.unknownSender({ ...source, peerIsBridge: false })).toBe(creation);
   expect(there.unknownSender({ ...source, peerIsBridge: true })).toBeUndefined();
 });
+
+it("the nodes that another site announces get the entries of those that have left", () => {
+  const nodeNames = new Map([[100, atom("stays@web")]]);
+  const [web, shop] = [{ ...cluster("web"), nodeNames }, cluster("shop")];
+  const there = new Translator(web, shop);
+  const staying = pid("site@web", 1, 100);
+  const proxy = there.pid(staying);
+  const makeUpNodes = () => Array.from({ length: LIMIT }, (_, i) => there.pid(pid("site@web", 1, 900 + i)));
+  expect(makeUpNodes).toThrow("max_identities");
+
+  for (let creation = 200; creation < 200 + 5 * LIMIT; creation++) {
+    nodeNames.set(creation, atom("client@web"));
+    there.pid(pid("site@web", 1, creation));
+    nodeNames.delete(creation);
+  }
+  expect(new Translator(shop, web).pid(proxy)).toEqual(staying);
+});

@@ -1,9 +1,10 @@
 // The rule for an untrusted cluster. Each term that may enter is also tried with each of its atoms replaced by another.
-import { atom, NativeRecord, type Term, TermMap } from "@isthmus/etf";
+import { atom, NativeRecord, type Term, TermMap, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";
 import { compileUntrusted } from "../../src/plan/untrusted-clusters.ts";
 import { CanonicalTerm, MAX_SEARCHED_DEPTH } from "../../src/policy/canonical-term.ts";
+import { exceededLimit } from "../../src/policy/term-limits.ts";
 import { isAllowedReason, judgeUntrusted } from "../../src/policy/untrusted.ts";
 import { written } from "./written-terms.ts";
 
@@ -221,4 +222,76 @@ it("a spawn request fails only with a usual or a listed reason", () => {
     true,
     false,
   ]);
+});
+
+describe("the limits on shapes", () => {
+  const nest = (depth: number, wrap: (inner: Term) => Term) =>
+    Array.from({ length: depth }).reduce<Term>(wrap, 1);
+  const mapOf = (size: number, keyOf: (i: number) => Term) =>
+    new TermMap(Array.from({ length: size }, (_, i) => [keyOf(i), []]));
+  const longKeys = (size: number, bytes: number) => mapOf(size, (i) => tuple(Buffer.alloc(bytes), i));
+  const [name, field] = [[atom("__struct__"), atom("Elixir.MapSet")] as const, atom("map")];
+
+  function limitOf(shape: Term, text = "shape", position = "message") {
+    const out = written(text, { shape });
+    const cluster = { ...CLUSTER, maxBytes: Infinity };
+    const denial = judgeUntrusted(new CanonicalTerm().start(out), cluster, { position, bytes: out.length });
+    return denial?.what === "limit" ? denial.limit : denial;
+  }
+
+  it.each<[string, string, Term, Term]>([
+    ["integer", "a value", 2n ** 4096n - 1n, -(2n ** 4096n)],
+    ["integer", "a key", mapOf(1, () => [2n ** 4095n]), mapOf(1, () => [2n ** 4096n])],
+    ["depth", "tuples", nest(1000, (inner) => tuple(inner)), nest(1001, (inner) => tuple(inner))],
+    [
+      "keyDepth",
+      "maps",
+      nest(4, (inner) => mapOf(1, () => inner)),
+      nest(5, (inner) => mapOf(1, () => [inner])),
+    ],
+    [
+      "keyDepth",
+      "sets",
+      nest(4, (inner) => new TermMap([name, [field, mapOf(1, () => inner)]])),
+      nest(5, (inner) => new TermMap([name, [field, mapOf(1, () => inner)]])),
+    ],
+    ["keyWork", "sorted keys", longKeys(33, 9000), longKeys(32, 9000)],
+    [
+      "keyWork",
+      "all maps together",
+      mapOf(32, (i) => Buffer.alloc(30_000, i)),
+      [longKeys(32, 5000), longKeys(32, 5000)],
+    ],
+    [
+      "keyWork",
+      "a set, which counts once",
+      new TermMap([[field, longKeys(32, 8000)], name]),
+      new TermMap([name, [field, longKeys(32, 9000)]]),
+    ],
+    [
+      "keyWork",
+      "large maps as keys",
+      mapOf(32, (i) => mapOf(100, (k) => i + k)),
+      mapOf(32, (i) => mapOf(400, (k) => i + k)),
+    ],
+  ])("%s applies to %s", (limit, _, allowed, denied) => {
+    const shapes = [allowed, denied];
+    expect(shapes.map((shape) => limitOf(shape))).toEqual([undefined, limit]);
+    const readers = shapes.map((shape) => new CanonicalTerm().start(written("shape", { shape })));
+    expect(readers.map(exceededLimit)).toEqual([undefined, limit]);
+
+    expect(limitOf(denied, "[ref, m, f, [shape]]", "erpc")).toBe(limit);
+    expect(limitOf(denied, "{t, shape}", "reply")).toBe(limit);
+    expect(limitOf(denied, "{shutdown, shape}", "reason")).toBe(limit);
+  });
+
+  it("allow a larger message more work on its keys", () => {
+    expect(limitOf([longKeys(32, 9000), Buffer.alloc(1_000_000)])).toBeUndefined();
+  });
+});
+
+it("the search for unlisted atoms stops early, and names no field of a value type", () => {
+  const names = Array.from({ length: 100 }, (_, i) => `a${i}`);
+  const text = `[${names.slice(0, 31)}, ${struct("DateTime", DATE_TIME)}, ${names.slice(31)}, lambda]`;
+  expect(judge(text)).toEqual({ what: "names", atoms: names.slice(0, 32), structs: [] });
 });

@@ -64,7 +64,10 @@ export class Exposed {
   }
 
   has(module: Atom, name: Atom, arity: number): boolean {
-    const key = `${module.text}:${name.text}/${arity}`;
+    return this.hasKey(`${module.text}:${name.text}/${arity}`);
+  }
+
+  hasKey(key: string): boolean {
     return this.#functions.has(key) || this.standIns.has(key);
   }
 

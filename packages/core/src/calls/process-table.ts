@@ -234,6 +234,11 @@ export class ProcessTable {
     this.#exposed.standIns.set(key, run);
   }
 
+  /** Whether other nodes may call the function `module:function/arity`. @internal */
+  exposes(key: string): boolean {
+    return this.#exposed.hasKey(key);
+  }
+
   /** Leaves all groups, and finishes the requests that have been accepted. See `HiddenNode.drain`. @internal */
   drain(timeoutMs: number): Promise<void> {
     return drain(this.#runtime, this.#exposed, timeoutMs);

@@ -228,9 +228,9 @@ export class Fragments {
     };
   }
 
-  /** Changes the size above which a message is skipped, and with it `maxFragmentBytes`. */
-  limitMessages(maxBytes: number): void {
-    this.#limits = { ...this.#limits, maxFragmentBytes: maxBytes };
+  /** Changes the size above which a message is skipped, and the limit for all incomplete messages together. */
+  limitMessages(maxBytes: number, maxFragmentBytes = maxBytes): void {
+    this.#limits = { ...this.#limits, maxFragmentBytes };
     this.#maxMessageBytes = maxBytes;
   }
 
@@ -321,7 +321,8 @@ export class Fragments {
     if (size > sequence.bytes.length) {
       const room = size * GROWTH[this.#open.size > FEW ? "many" : "few"];
       const likely = size <= sequence.announced ? Math.min(sequence.announced, room) : size * 2;
-      const larger = Buffer.allocUnsafeSlow(Math.max(size, Math.min(likely, this.#limits.maxFragmentBytes)));
+      const most = Math.min(this.#maxMessageBytes ?? Infinity, this.#limits.maxFragmentBytes);
+      const larger = Buffer.allocUnsafeSlow(Math.max(size, Math.min(likely, most)));
       sequence.bytes.copy(larger, 0, 0, sequence.size);
       sequence.bytes = larger;
     }
@@ -345,7 +346,7 @@ export class Fragments {
       this.#charge(sequence, charge);
       return;
     }
-    if (!this.#holdsData) throw exceeded("maxFragmentBytes", maxFragmentBytes);
+    if (held > maxFragmentBytes && !this.#holdsData) throw exceeded("maxFragmentBytes", maxFragmentBytes);
     this.#skip(sequence);
   }
 

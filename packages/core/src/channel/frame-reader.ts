@@ -132,8 +132,8 @@ export class FrameReader {
   }
 
   /** See {@link Fragments.limitMessages}. */
-  limitMessages(maxBytes: number): void {
-    this.#fragments.limitMessages(maxBytes);
+  limitMessages(maxBytes: number, maxFragmentBytes = maxBytes): void {
+    this.#fragments.limitMessages(maxBytes, maxFragmentBytes);
   }
 
   /** The memory that incomplete fragmented messages use, in bytes. */

@@ -59,9 +59,9 @@ export class Incoming {
     return this.#pauses === 0 && this.#parts.connection.closeReason === undefined;
   }
 
-  limitMessages(maxBytes: number): void {
+  limitMessages(maxBytes: number, maxFragmentBytes = maxBytes): void {
     this.#splitter.maxFrameBytes = maxBytes;
-    this.#reader.limitMessages(maxBytes);
+    this.#reader.limitMessages(maxBytes, maxFragmentBytes);
   }
 
   /** Starts reading. `rest` holds the bytes that arrived after the last handshake message. */

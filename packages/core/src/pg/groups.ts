@@ -43,6 +43,8 @@ export class MemberSource {
   nameBytes = 0;
   /** Whether the source's scope process has exited or disconnected. If so, no more members may be added. */
   isLost = false;
+  /** Whether members were ignored because of {@link OTHER_GROUPS}. */
+  lacksOthers = false;
   /** The name of the source's node. */
   readonly node: string;
   readonly limits: SourceLimits;
@@ -52,6 +54,11 @@ export class MemberSource {
     this.limits = limits;
   }
 }
+
+export type GroupFilter = (group: Term) => boolean;
+
+/** Where some groups are preferred, a node that has reached these limits can join no others. */
+export const OTHER_GROUPS = { maxMembers: 2048, maxNameBytes: 2 * 1024 * 1024 };
 
 /**
  * Limits how many members one node may announce, and how much memory its group names may use. Further members are
@@ -66,15 +73,23 @@ export class SourceLimits {
   /** The current totals over all sources. */
   members = 0;
   nameBytes = 0;
+  /** If set, the other groups get only {@link OTHER_GROUPS}. */
+  isPreferred: GroupFilter | undefined;
 
   constructor(maxMembers = Number.POSITIVE_INFINITY, maxNameBytes = Number.POSITIVE_INFINITY) {
     this.maxMembers = maxMembers;
     this.maxNameBytes = maxNameBytes;
   }
 
-  /** The fraction of the limits that a source may use now. */
-  get part(): number {
-    return this.members < this.maxMembers * 10 && this.nameBytes < this.maxNameBytes * 10 ? 1 : 0.01;
+  /** How many members a source may add to a group. `nameBytes` is 0 if the source already has members there. */
+  room(
+    source: MemberSource,
+    nameBytes: number,
+    { maxMembers, maxNameBytes }: typeof OTHER_GROUPS = this,
+  ): number {
+    const part = this.members < maxMembers * 10 && this.nameBytes < maxNameBytes * 10 ? 1 : 0.01;
+    const isNamed = nameBytes === 0 || source.nameBytes + nameBytes <= maxNameBytes * part;
+    return isNamed ? Math.max(0, maxMembers * part - source.size) : 0;
   }
 }
 
@@ -93,6 +108,7 @@ interface Group {
   /** The estimated memory that the name uses. */
   readonly size: number;
   readonly sources: Set<MemberSource>;
+  memberCount: number;
 }
 
 /**
@@ -118,6 +134,11 @@ export class Groups {
     return pids;
   }
 
+  /** The number of a group's memberships, from all sources. */
+  memberCount(key: string): number {
+    return this.#groups.get(key)?.memberCount ?? 0;
+  }
+
   /** The members of a group, by the node that announced them. */
   membersByNode(key: string): Map<string, Pid[]> {
     return new Map(
@@ -139,12 +160,17 @@ export class Groups {
   add(source: MemberSource, key: string, pids: readonly Pid[]): number {
     if (pids.length === 0 || source.isLost) return 0;
     const { limits } = source;
-    const { maxMembers, maxNameBytes, part } = limits;
-    const group: Group = this.#groups.get(key) ?? { ...groupOf(key), sources: new Set() };
+    const group: Group = this.#groups.get(key) ?? { ...groupOf(key), sources: new Set(), memberCount: 0 };
     let members = source.groups.get(key);
-    const isNamed = members !== undefined || source.nameBytes + group.size <= maxNameBytes * part;
-    const added = pids.slice(0, isNamed ? Math.max(0, maxMembers * part - source.size) : 0);
+    const nameBytes = members === undefined ? group.size : 0;
+    let added = pids.slice(0, limits.room(source, nameBytes));
+    const roomForOthers = limits.room(source, nameBytes, OTHER_GROUPS);
+    if (added.length > roomForOthers && limits.isPreferred?.(group.name) === false) {
+      added = added.slice(0, roomForOthers);
+      source.lacksOthers = true;
+    }
     if (added.length === 0) return pids.length;
+
     if (members === undefined) {
       members = new Map();
       source.groups.set(key, members);
@@ -159,6 +185,7 @@ export class Groups {
       if (membership === undefined) members.set(id, { pid, times: 1 });
       else membership.times++;
     }
+    group.memberCount += added.length;
     source.size += added.length;
     limits.members += added.length;
     this.#changed({ type: "join", group: group.name, pids: added, node: source.node }, key);
@@ -179,9 +206,10 @@ export class Groups {
     if (removed.length === 0) return removed;
     source.size -= removed.length;
     source.limits.members -= removed.length;
-    const { name } = this.#groups.get(key) as Group;
+    const group = this.#groups.get(key) as Group;
+    group.memberCount -= removed.length;
     if (members.size === 0) this.#removeSource(source, key);
-    this.#changed({ type: "leave", group: name, pids: removed, node: source.node }, key);
+    this.#changed({ type: "leave", group: group.name, pids: removed, node: source.node }, key);
     return removed;
   }
 

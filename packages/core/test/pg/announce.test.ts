@@ -111,3 +111,43 @@ it("a node that asks receives announced members", async () => {
     tuple(atom("$gen_cast"), tuple(atom("sync"), pg.process.pid, [tuple(A, [standin])])),
   );
 });
+
+it("changes to a large group go out at once until they pile up, and never hold back a full sync", async () => {
+  const { network, pg, other, standin } = await announcing();
+  const pass = async (ms: number) => {
+    network.clock.advance(ms);
+    await network.settle();
+  };
+  pg.announce(A, Array(9000).fill(standin));
+  await expect.poll(() => pass(0).then(() => other.members(A).length)).toBe(9000);
+  await pass(1000);
+
+  for (let i = 0; i < 20; i++) {
+    pg.announce(A, [STRANGER]);
+    await pass(0);
+  }
+  expect(other.members(A)).toHaveLength(9003);
+  await pass(100);
+  expect(other.members(A)).toHaveLength(9020);
+
+  pg.announce(A, [STRANGER]);
+  await pass(0);
+  expect(other.members(A)).toHaveLength(9020);
+  pg.refresh(other.process.pid.node);
+  await expect.poll(() => pass(0).then(() => other.members(A).length)).toBe(9021);
+});
+
+it("the members that were ignored arrive once their group is preferred", async () => {
+  const { network, pg, other, standin } = await announcing();
+  const count = async () => {
+    network.clock.advance(1000);
+    await network.settle();
+    return other.members(A).length;
+  };
+
+  other.prefer(() => false);
+  pg.announce(A, Array(3000).fill(standin));
+  await expect.poll(count).toBe(2048);
+  other.prefer((group) => group === A);
+  await expect.poll(count).toBe(3000);
+});

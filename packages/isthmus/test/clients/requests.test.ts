@@ -50,6 +50,12 @@ describe.each(Object.entries(REQUESTS))("%s", (_title, request) => {
     await request(client, stringKeys({ item: atom("listed") }));
   });
 
+  it("from an untrusted client is told the limit that it exceeds", async () => {
+    const { client } = await startScene({ web: { untrusted: true } });
+    await expect(request(client, 2n ** 5000n)).rejects.toThrow("an integer of more than 512 bytes. Send the");
+    expect(await outcome(request(client, new Array(20_000).fill(atom("other"))))).toContain("permanent");
+  });
+
   it("is not tried elsewhere after a limit or a denial", async () => {
     const limited = routesTo("shop*").map((route) => ({ ...route, maxBytes: 1000 }));
     const { scene, requests } = await startScene({ routes: limited, groups: [toShop({ maxBytes: 1000 })] });
