@@ -38,7 +38,7 @@ it("reports a usage of 1 as soon as one node is refused", () => {
 
 it("reports the largest message for a few minutes, and then the largest since", () => {
   let now = 0;
-  const limit = new MessageLimit(() => [], { now: () => now });
+  const limit = new MessageLimit({ connections: () => [] }, { now: () => now });
   limit.configure(DEFAULT_BRIDGE_LIMITS);
   const usage = (minutes: number): number => {
     now = minutes * 60_000;
@@ -51,7 +51,7 @@ it("reports the largest message for a few minutes, and then the largest since", 
 });
 
 it("measures a message that arrived in one piece", () => {
-  const limit = new MessageLimit(() => [], { now: () => 0 });
+  const limit = new MessageLimit({ connections: () => [] }, { now: () => 0 });
   limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxMessageBytes: 1000 });
   expect(limit.check({ bodyStart: 10, bodyEnd: 510, missingBytes: 0 })).toBeUndefined();
   expect(limit.usage).toBe(0.5);
