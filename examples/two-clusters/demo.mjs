@@ -4,6 +4,7 @@
 // The nodes are BEAM nodes if `erl` is in the PATH. Otherwise Node.js nodes stand in for them.
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { on } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -19,27 +20,46 @@ const work = mkdtempSync(join(tmpdir(), "isthmus-demo-"));
 const children = [];
 let failures = 0;
 
-// Each check has a cluster, a command, the expected answer as an Erlang term, and a description. `$N` stands for the order number.
+// `expected` is the node's answer as an Erlang term, in which `$N` stands for the order number.
 const ROUND = [
-  ["shop", "ping_direct", "pang", "shop1 pings billing1 directly: the clusters are not connected"],
-  ["shop", "ping_bridge", "pong", "shop1 pings the bridge"],
-  [
-    "shop",
-    "call",
-    "{ok,$N,<<\"book\">>,2,'billing1@127.0.0.1'}",
-    "gen_server:call({orders, 'bridge@127.0.0.1'}, {place, <<\"book\">>, 2})",
-  ],
-  [
-    "shop",
-    "message_to_pid",
-    "{hello,'billing1@127.0.0.1'}",
-    "shop1 sends its pid, and billing1 sends a message to that pid",
-  ],
-  ["shop", "monitor", "{'DOWN',out_of_paper}", "shop1 monitors a process on billing1, which then exits"],
-  ["shop", "refused_name", "{exit,noproc}", "shop1 calls a process on billing1 that no route exports"],
-  ["shop", "refused_rpc", "{badrpc,undef}", "rpc:call('bridge@127.0.0.1', os, cmd, [\"id\"])"],
-  ["shop", "nodes", "{[],['bridge@127.0.0.1']}", "nodes() and nodes(hidden) of shop1"],
-  ["billing", "nodes", "{[],['bridge@127.0.0.1']}", "nodes() and nodes(hidden) of billing1"],
+  {
+    about: "the shop pings billing directly, but the clusters are not connected",
+    command: "ping_direct",
+    expected: "pang",
+  },
+  {
+    about: "the shop calls the exported function billing_api:charge(1200)",
+    command: "function",
+    expected: "{charged,1200,'billing@127.0.0.1'}",
+  },
+  {
+    about: 'the shop calls the exported server orders with {place, <<"book">>, 2}',
+    command: "server",
+    expected: "{ok,$N,<<\"book\">>,2,'billing@127.0.0.1'}",
+  },
+  {
+    about: 'the shop calls os:cmd("id"), and is denied because no route exports it',
+    command: "denied",
+    expected: "{error,undef}",
+  },
+  {
+    about:
+      "billing_api:charge(-5) fails: billing has logged the details above, and the shop gets only the kind",
+    command: "failure",
+    expected: "{error,bad_amount}",
+    billingLogs: "{bad_amount,-5}",
+  },
+  {
+    about: "nodes() and nodes(hidden) of the shop",
+    command: "nodes",
+    expected: "{[],['to_billing@127.0.0.1']}",
+  },
+  {
+    about: "nodes() and nodes(hidden) of billing",
+    side: "billing",
+    command: "nodes",
+    expected: "{[],['to_shop@127.0.0.1']}",
+  },
 ];
 
 main().then(
@@ -75,25 +95,28 @@ async function main() {
   };
   const start = release === undefined ? startOwnNode : startBeam;
   if (release !== undefined) {
-    const compiled = spawnSync("erlc", ["-o", work, join(here, "demo.erl")], { encoding: "utf8" });
+    const sources = ["demo.erl", "billing_api.erl", "../../beam/src/isthmus_pool.erl"];
+    const compiled = spawnSync("erlc", ["-o", work, ...sources], { cwd: here, encoding: "utf8" });
     if (compiled.status !== 0)
-      throw new Error(`demo.erl does not compile: ${compiled.stdout}${compiled.stderr}`);
+      throw new Error(`the Erlang modules do not compile: ${compiled.stdout}${compiled.stderr}`);
   }
   const nodes = {
-    shop: await start("shop", "shop1@127.0.0.1", environment.SHOP_COOKIE, shopPort),
-    billing: await start("billing", "billing1@127.0.0.1", environment.BILLING_COOKIE, billingPort),
+    shop: await start("shop", "shop@127.0.0.1", environment.SHOP_COOKIE, shopPort),
+    billing: await start("billing", "billing@127.0.0.1", environment.BILLING_COOKIE, billingPort),
   };
-  say("ok", "shop1@127.0.0.1 and billing1@127.0.0.1 run, with different cookies");
+  say("ok", "shop@127.0.0.1 and billing@127.0.0.1 run, with different cookies");
 
   heading("isthmus run examples/two-clusters/isthmus.yaml");
   const bridge = startBridge(environment);
-  await bridge.connected(["shop1@127.0.0.1", "billing1@127.0.0.1"]);
+  await bridge.connected(["shop@127.0.0.1", "billing@127.0.0.1"]);
+  await nodes.shop.ask("await");
 
   for (let round = 1; ; round++) {
     heading(once ? "what the two clusters see" : `round ${round}`);
-    for (const [side, command, expected, about] of ROUND) {
+    for (const { about, side = "shop", command, expected, billingLogs } of ROUND) {
       const wanted = expected.replace("$N", String(round));
-      const got = await nodes[side].ask(command);
+      const report = billingLogs && nodes.billing.prints(billingLogs);
+      const [got] = await Promise.all([nodes[side].ask(command), report]);
       if (got !== wanted) failures++;
       say(
         got === wanted ? "ok" : "WRONG",
@@ -134,39 +157,35 @@ function startOwnNode(role, name, cookie, epmdPort) {
   );
 }
 
-/** Sends commands to a node, and reads lines `Command<TAB>Answer`. */
+/** Sends commands to a node, and reads lines `Command<TAB>Answer`. Its other lines are its log. */
 async function conversation(child, name) {
   track(child);
-  const waiting = new Map();
-  let fail;
-  child.once("exit", (status) => fail?.(new Error(`${name} ended with status ${status}`)));
-  createInterface({ input: child.stdout }).on("line", (line) => {
-    const tab = line.indexOf("\t");
-    const key = tab < 0 ? "" : line.slice(0, tab);
-    if (!waiting.has(key)) return console.log(paint(2, `     ${name}: ${line}`));
-    waiting.get(key)(line.slice(tab + 1));
-    waiting.delete(key);
+  const lines = createInterface({ input: child.stdout });
+  lines.on("line", (line) => {
+    if (line !== "" && !/^\w+\t/.test(line)) console.log(paint(2, `     ${name}: ${line}`));
   });
-  const answer = (key) =>
-    new Promise((resolve, reject) => {
-      const timer = setTimeout(
-        () => reject(new Error(`${name} did not answer "${key}" within 20 seconds`)),
-        20_000,
-      );
-      fail = reject;
-      waiting.set(key, (text) => {
-        clearTimeout(timer);
-        resolve(text);
-      });
-    });
-  await answer("ready");
-  return {
-    ask(command) {
-      const reply = answer(command);
-      child.stdin.write(`${command}\n`);
-      return reply;
-    },
-  };
+
+  /** Waits for the next line that contains `text`. */
+  async function prints(text) {
+    const signal = AbortSignal.timeout(20_000);
+    try {
+      for await (const [line] of on(lines, "line", { signal, close: ["close"] })) {
+        if (line.includes(text)) return line;
+      }
+    } catch {
+      throw new Error(`${name} did not print "${text.trim()}" within 20 seconds`);
+    }
+    throw new Error(`${name} has stopped`);
+  }
+
+  async function ask(command) {
+    const answer = prints(`${command}\t`);
+    child.stdin.write(`${command}\n`);
+    return (await answer).split("\t")[1];
+  }
+
+  await prints("ready\t");
+  return { ask, prints };
 }
 
 function startBridge(env) {

@@ -1,21 +1,26 @@
 # Links two clusters with different cookies and epmds. The demo sets the variables.
+boundary: strict
+pool: {}
+admin: { listen: { port: 0 } } # any free port
 clusters:
   shop:
-    node: bridge@127.0.0.1
+    node: to_billing@127.0.0.1
     cookie: ${SHOP_COOKIE}
     listen: { host: 127.0.0.1 }
     epmd: { port: "${SHOP_EPMD_PORT}" }
-    discovery: { strategy: epmd, hosts: [shop1@127.0.0.1] }
-
+    discovery: { hosts: [shop@127.0.0.1] }
   billing:
-    node: bridge@127.0.0.1
+    node: to_shop@127.0.0.1
     cookie: ${BILLING_COOKIE}
     listen: { host: 127.0.0.1 }
     epmd: { port: "${BILLING_EPMD_PORT}" }
-    discovery: { strategy: epmd, hosts: [billing1@127.0.0.1] }
-
-# Nothing crosses without a route. With this route, the shop can reach the process `orders` on billing1:
-#   gen_server:call({orders, 'bridge@127.0.0.1'}, Request)
-# Replies, pids, monitors and links work too.
+    discovery: { hosts: [billing@127.0.0.1] }
+# The shop can call this function and this server, and nothing else.
 routes:
-  - { from: shop, to: billing, name: orders, node: billing1@127.0.0.1 }
+  - from: shop
+    to: billing
+    function: billing_api:charge/1
+    nodes: "billing@*"
+    ready: orders
+    balance: least_busy
+  - { from: shop, to: billing, name: orders, nodes: "billing@*" }

@@ -1,11 +1,13 @@
 // Replaces demo.erl when Erlang is not installed. It answers the same commands, using a node from @isthmus/core.
 import { createInterface } from "node:readline";
-import { startNode } from "@isthmus/core";
+import { setTimeout as sleep } from "node:timers/promises";
+import { raise, startNode } from "@isthmus/core";
 import { ensureEpmdServer } from "@isthmus/epmd-client";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 
 const { DEMO_ROLE, DEMO_NODE, DEMO_COOKIE } = process.env;
-const BRIDGE = "bridge@127.0.0.1";
+// Only a BEAM has the pool's list of bridges, so this node calls the bridge by its name.
+const BRIDGE = "to_billing@127.0.0.1";
 const ORDERS = { name: "orders", node: BRIDGE };
 
 await ensureEpmdServer();
@@ -15,62 +17,43 @@ if (DEMO_ROLE === "billing") {
   let number = 1;
   node.serve("orders", {
     call(request) {
-      if (request === atom("hire")) return tuple(atom("worker"), hire().pid);
       const [, item, count] = request.elements;
       return tuple(atom("ok"), number++, item, count, atom(node.name));
     },
-    cast(message, { process }) {
-      const [, pid, what] = message.elements;
-      process.send(pid, tuple(atom("told"), what, atom(node.name)));
-    },
   });
-  node.serve("secrets", {});
+  node.processes.expose({ "billing_api:charge/1": charge });
 }
 
-function hire() {
-  return node.spawn({ onMessage: (message, self) => self.exit(message.elements[1]) });
+function charge(cents) {
+  if (cents > 0) return tuple(atom("charged"), cents, atom(node.name));
+
+  // The bridge reports failures only on a BEAM, so this node logs its own.
+  console.log(`billing_api:charge/1 failed with {bad_amount,${cents}}`);
+  return raise("error", tuple(atom("bad_amount"), cents));
+}
+
+function callFunction(module, name, args) {
+  return node.processes.erpc
+    .call(BRIDGE, module, name, args)
+    .catch(({ context }) => tuple(atom("error"), context.reason?.elements?.[1] ?? context.reason));
 }
 
 const answers = {
+  // The bridge first has to find the route's `ready` process.
+  async await() {
+    while ((await answers.function()).elements[0] === atom("error")) await sleep(50);
+    return atom("ok");
+  },
   async ping_direct() {
-    return node.connect("billing1@127.0.0.1").then(
+    return node.connect("billing@127.0.0.1").then(
       () => atom("pong"),
       () => atom("pang"),
     );
   },
-  async ping_bridge() {
-    const answer = await node.call(
-      { name: "net_kernel", node: BRIDGE },
-      tuple(atom("is_auth"), atom(node.name)),
-    );
-    return answer === atom("yes") ? atom("pong") : atom("pang");
-  },
-  call: () => node.call(ORDERS, tuple(atom("place"), "book", 2)),
-  async message_to_pid() {
-    const self = node.spawn();
-    node.cast(ORDERS, tuple(atom("tell"), self.pid, atom("hello")));
-    const [, what, from] = (await self.receive({ timeoutMs: 5000 })).elements;
-    self.exit(atom("normal"));
-    return tuple(what, from);
-  },
-  async monitor() {
-    const [, worker] = (await node.call(ORDERS, atom("hire"))).elements;
-    const self = node.spawn();
-    self.monitor(worker);
-    self.send(worker, tuple(atom("stop"), atom("out_of_paper")));
-    const down = (await self.receive({ timeoutMs: 5000 })).elements;
-    self.exit(atom("normal"));
-    return tuple(down[0], down[4]);
-  },
-  refused_name: () =>
-    node.call({ name: "secrets", node: BRIDGE }, atom("tell_me")).catch(({ code }) => {
-      return tuple(atom("exit"), atom(code === "NO_PROCESS" ? "noproc" : code));
-    }),
-  refused_rpc: () =>
-    node.processes.erpc.call(BRIDGE, "os", "cmd", [[105, 100]]).catch(({ context }) => {
-      const reason = context.reason?.elements?.[1] ?? context.reason;
-      return tuple(atom("badrpc"), reason ?? atom("unknown"));
-    }),
+  function: () => callFunction("billing_api", "charge", [1200]),
+  server: () => node.call(ORDERS, tuple(atom("place"), "book", 2)),
+  denied: () => callFunction("os", "cmd", [[...Buffer.from("id")]]),
+  failure: () => callFunction("billing_api", "charge", [-5]),
   async nodes() {
     const seen = (hidden) =>
       node

@@ -118,6 +118,7 @@ describe("the demo", () => {
     const shown = start([demo, "--once"]);
     expect(await shown.ended, shown.output).toBe(0);
     expect(shown.output).toContain("real BEAM nodes");
+    expect(shown.output).toMatch(/billing@127.0.0.1: .*\{bad_amount,-5\}/);
   });
 
   it("passes with nodes in Node.js when erl is missing", async () => {
