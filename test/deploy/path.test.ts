@@ -231,6 +231,28 @@ describeNetwork("the path", () => {
       });
     });
 
+  // test/strict/incidents.test.ts has the other rows of that page.
+  it("shows failed calls as the last page quotes them", async () => {
+    const quoted = (part: string): string => printed("when-a-call-fails", part).trim();
+    const failure = (call: string): Promise<string> =>
+      evaluate(SHOPS[0], `try do ${call} catch _, reason -> IO.inspect(reason, width: :infinity) end`);
+    const logs = (): string => Array.from(releases.values(), ({ output }) => output).join("");
+
+    expect(await failure("Shop.checkout(%Shop.Order{items: [%URI{}]})")).toContain("{:exception, :undef, ");
+    await expect.poll(status, SOON).toContain(quoted("denies the struct"));
+
+    expect(await failure("Shop.checkout(%Shop.Order{})")).toContain("{:exception, :function_clause, []}");
+    await expect.poll(logs, SOON).toContain(quoted("FunctionClauseError"));
+
+    // The helper warns once a minute, and a call that came before the bridges may have used that up.
+    await failure("Process.unregister(:isthmus_pool_warned)");
+    await evaluate(
+      SHOPS[0],
+      "spawn(fn -> Process.group_leader(self(), Process.whereis(:user)); Isthmus.Pool.call(Billing.Api, :refund, [7]) end)",
+    );
+    await expect.poll(logs, SOON).toContain(quoted("No Isthmus bridge"));
+  });
+
   it("has run every command that needs no Kubernetes", () => {
     const commands = PATH_PAGES.flatMap((page) => blocksOf(page, "sh"));
     expect(commands.filter((block) => !usedBlocks.has(block) && !/\b(kubectl|helm) /.test(block))).toEqual(
