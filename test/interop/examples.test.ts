@@ -1,5 +1,6 @@
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Certificates, makeCertificates } from "../support/beam-certificates.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
@@ -51,6 +52,42 @@ describe("examples/node", () => {
     expect(code, child.output).toBe(0);
     expect(child.output).toMatch(new RegExp(`^shop1@127.0.0.1: OTP ${release}, \\d+ MB$`, "m"));
     expect(child.output).toMatch(/^other@127.0.0.1: .*cookie/m);
+  });
+
+  it("census.mjs finds a short name, also when it runs twice at once", async () => {
+    const release = await startBeam({
+      name: "release@localhost",
+      shortNames: true,
+      cookie: "biscuit",
+      epmdPort: epmd.port,
+    });
+    onTestFinished(() => release.stop());
+
+    for (const child of await Promise.all([run("census.mjs", []), run("census.mjs", [])])) {
+      expect((await child.exited).code, child.output).toBe(0);
+      expect(child.output).toMatch(/^release@localhost: OTP .*\nshop1@127.0.0.1: OTP /);
+    }
+  });
+
+  it.each([
+    ["dist-handshake", /accepts the cookie/],
+    ["core", /runs \d+ processes/],
+  ])("the tool in the README of %s can run several times at once", async (name, expected) => {
+    const readme = readFileSync(new URL(`../../packages/${name}/README.md`, import.meta.url), "utf8");
+    const source = /```javascript\n(.*?)```/s.exec(readme)![1]!;
+    const port = await beam.eval('element(2, erl_epmd:port_please("shop1", {127, 0, 0, 1}))');
+
+    // Copies in one process start in the same turn, so they are certain to overlap.
+    const imports = source.match(/^import .*\n/gm)!.join("");
+    const copies = `${imports}await Promise.all([1, 2, 3].map(async () => { ${source.replace(imports, "")} }));`;
+    const args = ["--input-type=module", "--eval", copies, "tool", beam.node, port];
+    const child = await OwnedProcess.start(name, process.execPath, args, {
+      COOKIE: "biscuit",
+      ERL_EPMD_PORT: String(epmd.port),
+    });
+
+    expect((await child.exited).code, child.output).toBe(0);
+    expect(child.output.trim().split("\n")).toEqual(Array(3).fill(expect.stringMatching(expected)));
   });
 
   it("serve-genserver.mjs", async () => {

@@ -9,7 +9,14 @@ if (existsSync("fail-once")) {
 }
 
 const block = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+if (existsSync("hold-starts")) appendFileSync("journal", `held start ${process.pid}\n`);
+while (existsSync("hold-starts")) block(10);
+
+const kept = [];
 const kinds = {
+  grow() {
+    if (kept.length === 0) kept.push(Buffer.alloc(150_000_000, 1));
+  },
   quick() {},
   slow: () => setTimeout(10),
   synchronous: () => block(3),
