@@ -30,7 +30,7 @@ export function peekCall(signal: Signal): FunctionCall | undefined {
 export function peekArguments(
   signal: Signal,
 ): { readonly start: number; readonly count: number } | undefined {
-  return peekCall(signal) && { start: reader.offset, count: listLength() };
+  return peekCall(signal) && { start: reader.offset, count: listLength(reader) };
 }
 
 /**
