@@ -67,6 +67,24 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   await page.context().close();
 });
 
+it("names the server whose caller stopped waiting, and its node", async () => {
+  const { clusters } = live;
+  const { page, complaints } = await open({ viewport: PHONE });
+  const server = clusters.node("billing1").serve("archive", { call: () => new Promise(() => undefined) });
+  const route = { from: "shop", to: "billing", name: "archive", nodes: ["billing1@billing"] };
+  await clusters.bridge.reload({ routes: [...clusters.bridge.status().routes, route] });
+
+  const archive = { name: "archive", node: clusters.bridgeNode };
+  await expect(clusters.node("shop1").call(archive, 1, { timeoutMs: 500 })).rejects.toThrow();
+
+  const card = page.locator("#calls article", { hasText: "archive" });
+  await card.waitFor();
+  expect(await card.textContent()).toMatch(/on billing1@billing.*the caller stopped waiting after/);
+  expect(complaints).toEqual([]);
+  server.exit(atom("normal"));
+  await page.context().close();
+});
+
 it("shows hostile names as text, on a telephone without scrolling sideways", async () => {
   const { page, complaints } = await open({ viewport: PHONE, colorScheme: "dark", deviceScaleFactor: 2 });
   // a stream that carried a single late message has no rate
