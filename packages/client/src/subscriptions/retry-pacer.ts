@@ -9,7 +9,9 @@ import { isIsthmusError } from "@isthmus/wire";
 /** In retries per second. */
 const FIRST_RATE = 50;
 const MIN_RATE = 5;
-const RATE_PER_SUCCESS = 0.25;
+const RATE_PER_SUCCESS = 0.5;
+/** After reaching a limit we pause, so that the route regains some of its burst for other requests. */
+const PAUSE_MS = 250;
 /** After this long without a retry, the rate that we have found says nothing about the next gap. */
 const FORGET_MS = 10_000;
 /** A late timer makes up for this much time. Any more would be a burst. */
@@ -19,6 +21,7 @@ export class RetryPacer {
   readonly #waiting = new Set<() => void>();
   #rate = FIRST_RATE;
   #nextTurnAt = 0;
+  #pausedUntil = 0;
   #timer: NodeJS.Timeout | undefined;
 
   /**
@@ -39,8 +42,15 @@ export class RetryPacer {
 
   /** An outage does not slow us down, because the reloads should be quick once it is over. */
   failed(error: unknown): void {
-    if (isIsthmusError(error) && error.code === "LIMIT_REACHED")
-      this.#rate = Math.max(MIN_RATE, this.#rate / 2);
+    if (!isIsthmusError(error) || error.code !== "LIMIT_REACHED") return;
+
+    // Retries that were in flight together count once.
+    const now = performance.now();
+    if (now < this.#pausedUntil) return;
+
+    this.#rate = Math.max(MIN_RATE, this.#rate / 2);
+    this.#pausedUntil = now + PAUSE_MS;
+    this.#nextTurnAt = this.#pausedUntil;
   }
 
   #release(): void {
