@@ -6,10 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { startBridge } from "@isthmus/bridge";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
+import { Flow } from "../../../bridge/src/clients/flow.ts";
 import { SiteReports } from "../../../bridge/src/clients/site-reports.ts";
 import { stateOf } from "../../../bridge/src/router/state-of.ts";
 import { webSocket } from "../../../trunk/src/ws-client.ts";
-import { listen, Scene, toWeb } from "./scene.ts";
+import { listen, PUBSUB, Scene, toWeb } from "./scene.ts";
 
 const secret = "a secret of the two sites, which is long enough";
 const [HEAVY, OVERSIZED] = ["x".repeat(10_000), Buffer.alloc(2 ** 22)];
@@ -148,4 +149,18 @@ it("a gap waits for the events that are queued at the clients' site", async () =
   for (const event of ["older", OVERSIZED]) pubSub.broadcast("orders:1", event);
   await expect.poll(() => seen).toHaveLength(2);
   expect(seen).toEqual(["older", "gap"]);
+});
+
+it("ready() waits while the other site's pool sends the broadcasts to another bridge", async () => {
+  const client = await (await startSites()).scene.client();
+  const realReport = Object.getOwnPropertyDescriptor(Flow.prototype, "report")!.get!;
+  const report = vi.spyOn(Flow.prototype, "report", "get").mockImplementation(function (this: Flow) {
+    return this.shared.to.isRemote ? { state: "flowing", here: 0, elsewhere: 1 } : realReport.call(this);
+  });
+  onTestFinished(() => report.mockRestore());
+
+  const orders = client.subscribe(PUBSUB, "orders:1");
+  await expect.poll(() => orders.ready(1000).catch(({ code }) => code)).toBe("CALL_TIMEOUT");
+  report.mockRestore();
+  await orders.ready();
 });
