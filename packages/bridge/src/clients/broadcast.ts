@@ -1,12 +1,10 @@
 import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
-import type { RefusalKind } from "@isthmus/core/internal";
+import type { BroadcastResult, RefusalKind } from "@isthmus/core/internal";
 import type { SharedPubSub } from "../groups/group-federation.ts";
 import { workerGroup } from "../plan/pub-subs.ts";
 import type { BroadcastState } from "../router/boundary/broadcasts.ts";
 import type { Delivery } from "../router/delivery.ts";
-
-type Result = "ok" | "no_entry" | "unlisted" | RefusalKind;
 
 /**
  * Forwards a client's broadcast as if its node had sent it to the PubSub's worker.
@@ -17,32 +15,42 @@ export function forwardBroadcast(
   entries: readonly SharedPubSub[],
   source: Connection,
   signal: Signal,
-  answer: (result: Result, names?: readonly string[]) => void,
+  answer: (result: BroadcastResult, names?: readonly string[]) => void,
 ): void {
-  const open = entries.filter(
+  const listingTopic = entries.filter(
     ({ from, to, pubSub }) => !from.direction(to).broadcasts.staysHome({ pubSub }, signal),
   );
-  const targets = open.flatMap(({ from, to, pubSub, share }) => {
+  const targets = listingTopic.flatMap(({ from, to, pubSub, share }) => {
     const fanOut = share.fanOuts(pubSub).find(({ group }) => group === workerGroup(pubSub));
     return fanOut === undefined ? [] : { from, to, pubSub, members: fanOut.receivers(source, signal) };
   });
-  const nodes = targets.reduce((sum, { members }) => sum + members.size, 0);
+
+  const nodeCount = targets.reduce((sum, { members }) => sum + members.size, 0);
   if (entries.length === 0) answer("no_entry");
-  else if (open.length === 0) answer("unlisted");
-  else if (nodes === 0) answer("no_node");
+  else if (listingTopic.length === 0) answer("unlisted");
+  else if (nodeCount === 0) answer("no_node");
 
   // Each node has one delivery.
   const refused = new Map<Delivery, RefusalKind>();
   let isAnswered = false;
   const onCopy: BroadcastState["onCopy"] = (delivery, refusal) => {
     if (isAnswered || refused.has(delivery)) return;
-    if (refusal !== undefined && refused.set(delivery, refusal).size < nodes) return;
-    isAnswered = true;
+
+    if (refusal === undefined) {
+      isAnswered = true;
+      answer("ok");
+      return;
+    }
+
+    refused.set(delivery, refusal);
+    if (refused.size < nodeCount) return;
+
     // Later copies reuse the first one's verdict without its reason.
-    const [first, kind] = [...refused].find(([, one]) => one !== "no_node") ?? [delivery, "no_node"];
-    if (refusal === undefined) answer("ok");
-    else answer(kind, first.unlisted);
+    const [first, kind] = [...refused].find(([, reason]) => reason !== "no_node") ?? [delivery, "no_node"];
+    isAnswered = true;
+    answer(kind, first.unlisted);
   };
+
   for (const { from, to, pubSub, members } of targets)
     from.forwardToGroup({
       source,

@@ -1,5 +1,6 @@
-// Answers what `@isthmus/client` would ask a BEAM itself, so that a client behind the bridge needs no exported function
-// for it. The other side is the client's `old-bridges.ts`. This serves clients of 0.5.0, and clusters without `clients: true`.
+// Answers what `@isthmus/client` would ask a BEAM itself, so that a client behind the bridge needs no
+// exported function for it. The other side is the client's `old-bridges.ts`. This serves clients of 0.5.0,
+// and clusters without `clients: true`.
 //
 // Each of the bridge's nodes registers one server. A client calls it with:
 //
@@ -7,8 +8,9 @@
 //   {broadcast, Group, Topic}    whether a broadcast on this topic would cross
 //   {answers, Name}              whether a running node of the client's own cluster is connected under this name
 //
-// The answer is `true`, `false`, `no_entry` if no entry forwards the PubSub that way, or `no_members`. A client also
-// monitors the server. It restarts when broadcasts may have been missed, and exits with `shutdown` when the bridge drains.
+// The answer is `true`, `false`, `no_entry` if no entry forwards the PubSub that way, or `no_members`. A
+// client also monitors the server. It restarts when broadcasts may have been missed, and exits with
+// `shutdown` when the bridge drains.
 
 import { PHOENIX_PUBSUB_SCOPE, type Process } from "@isthmus/core";
 import { CLIENT_SERVICE, TWIN_TIMEOUT_MS } from "@isthmus/core/internal";
@@ -23,9 +25,15 @@ import type { Router } from "../router/router.ts";
 const [SUBSCRIBED, BROADCAST, ANSWERS] = [atom("subscribed"), atom("broadcast"), atom("answers")];
 const [NO_ENTRY, NO_MEMBERS] = [atom("no_entry"), atom("no_members")];
 const [CHANGED, SHUTDOWN] = [atom("changed"), atom("shutdown")];
-/** A node that takes longer to answer does not hold up a subscription. If it is then disconnected, the client gets a gap. */
+/**
+ * A node that takes longer to answer does not hold up a subscription. If it is then disconnected, the client
+ * gets a gap.
+ */
 const ASK_MS = 1000;
-/** How many of one cluster's questions may wait for their answer. A further client is told `false`, and asks again. */
+/**
+ * How many of one cluster's questions may wait for their answer. A further client is told `false`, and asks
+ * again.
+ */
 const MAX_WAITING = 4096;
 const MAX_NAME_BYTES = 1024;
 /** The dispatcher that a client names in its broadcasts. */
@@ -35,7 +43,9 @@ const DISPATCHER = "Elixir.Phoenix.PubSub";
 export class ClientService {
   readonly #groups: GroupFederation;
   readonly #servers = new Map<Router, Process>();
-  /** The questions in flight. Clients share them, so that they cannot make the bridge flood another cluster. */
+  /**
+   * The questions in flight. Clients share them, so that they cannot make the bridge flood another cluster.
+   */
   readonly #asking = new Map<string, Promise<boolean>>();
   readonly #waiting = new Map<Router, number>();
   #isClosed = false;
@@ -70,6 +80,7 @@ export class ClientService {
   #answer(cluster: Router, request: Term): Term | Promise<Term> {
     const [verb, subject, topic] = request instanceof Tuple ? request.elements : [];
     if (verb === ANSWERS) return Buffer.isBuffer(subject) && this.#answers(cluster, subject);
+
     const name = subject instanceof Atom ? pubSubOfWorker(subject.text) : undefined;
     const shares = this.#groups.pubSubs().filter(({ pubSub }) => pubSub === name);
     if (verb === SUBSCRIBED) return this.#isSubscribed(cluster, shares, subject as Atom);
@@ -85,11 +96,14 @@ export class ClientService {
     });
   }
 
-  /** Two clients may generate the same name. The second one takes another, unless the first is frozen or gone. */
+  /**
+   * Two clients may generate the same name. The second one takes another, unless the first is frozen or gone.
+   */
   #answers(cluster: Router, name: Buffer): boolean | Promise<boolean> {
     const text = name.length > MAX_NAME_BYTES ? undefined : name.toString();
-    const node = cluster.node.nodes().find((one) => one.node === text)?.node;
+    const node = cluster.node.nodes().find((peer) => peer.node === text)?.node;
     if (node === undefined) return false;
+
     const ping = tuple(atom("is_auth"), cluster.self);
     return this.#counted(cluster, () =>
       this.#shared([cluster.id, node], () =>
@@ -104,6 +118,7 @@ export class ClientService {
   #counted(cluster: Router, ask: () => Promise<boolean>): boolean | Promise<boolean> {
     const waiting = this.#waiting.get(cluster) ?? 0;
     if (waiting >= MAX_WAITING) return false;
+
     this.#waiting.set(cluster, waiting + 1);
     return ask().finally(() => this.#waiting.set(cluster, this.#waiting.get(cluster)! - 1));
   }
@@ -130,10 +145,11 @@ export class ClientService {
 function wouldCross(cluster: Router, shares: readonly SharedPubSub[], topic: Buffer): Term {
   const targets = shares.filter(({ from }) => from === cluster);
   if (targets.length === 0) return NO_ENTRY;
+
   const open = targets.filter(({ to, pubSub }) => {
     const { broadcasts } = cluster.direction(to).policy;
     if (topic.length > MAX_TOPIC_BYTES)
-      return broadcasts.every((one) => one.pubSub !== pubSub || one.topics === undefined);
+      return broadcasts.every((filter) => filter.pubSub !== pubSub || filter.topics === undefined);
     const broadcast = { pubSub, topic: topic.toString(), dispatcher: DISPATCHER };
     return decideBroadcast(broadcasts, broadcast)?.stoppedBy === undefined;
   });
@@ -149,6 +165,7 @@ async function isListedOn(
 ): Promise<boolean> {
   // We cannot ask the nodes of another site, so it has to be enough that its bridge knows.
   if (cluster.isRemote) return cluster.settled().then(() => true);
+
   const isOurs = (member: Term): boolean =>
     member instanceof Pid && (isPooled || member.node === cluster.self);
   const answers = await Promise.all(

@@ -25,7 +25,7 @@ export function readMessage(signal: Signal, count: number): Message | undefined 
 /** Reads a list of topics or names. An item is undefined if it is not a binary, or is too long. */
 export function textsIn(list: unknown): (string | undefined)[] {
   if (!Array.isArray(list)) return [];
-  return list.map((one) =>
-    Buffer.isBuffer(one) && one.length <= MAX_TOPIC_BYTES ? one.toString() : undefined,
+  return list.map((item) =>
+    Buffer.isBuffer(item) && item.length <= MAX_TOPIC_BYTES ? item.toString() : undefined,
   );
 }

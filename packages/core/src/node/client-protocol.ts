@@ -1,7 +1,7 @@
 // The words that `@isthmus/client` and the bridge share. docs/contributing/client-protocol.md describes the
 // protocol.
 
-import { atom, type Term } from "@isthmus/etf";
+import { Atom, atom, type Term } from "@isthmus/etf";
 
 /** The version, and the sizes on which both sides must agree. */
 export const CLIENT_PROTOCOL = { version: 1, tokenBytes: 16, topicsPerMessage: 1000 } as const;
@@ -11,7 +11,10 @@ export const SERVING_STATES = ["ready", "partial", "draining", "unready"] as con
 /** One of {@link SERVING_STATES}. */
 export type ServingState = (typeof SERVING_STATES)[number];
 
-/** Whether the broadcasts of a PubSub reach a bridge or its pool. Of several sources, the earliest state here counts. */
+/**
+ * Whether the broadcasts of a PubSub reach a bridge or its pool. Of several sources, the earliest state here
+ * counts.
+ */
 export const FLOW_STATES = ["changing", "flowing", "stopped"] as const;
 /** One of {@link FLOW_STATES}. */
 export type FlowState = (typeof FLOW_STATES)[number];
@@ -57,3 +60,32 @@ function isCount(term: Term | undefined): term is number {
 
 /** Why a bridge has not forwarded a request. */
 export type RefusalKind = "no_node" | "limit" | "denied";
+
+/** What a bridge answers to a client's broadcast. */
+export type BroadcastResult = "ok" | "no_entry" | "unlisted" | RefusalKind;
+
+/** What a bridge answers for each topic of a subscription. */
+export type SubscribeResult = "ok" | "no_entry" | "unlisted" | "limit";
+
+/** The first word of a client's message. */
+export type ClientVerb = "hello" | "ping" | "heartbeats" | "subscribe" | "unsubscribe" | "broadcast";
+
+/** The word that follows the token in a bridge's message. */
+export type BridgeVerb =
+  | "state"
+  | "answer"
+  | "refused"
+  | "heartbeat"
+  | "event"
+  | "flow"
+  | "gap"
+  | "removed"
+  | "reloaded";
+
+/**
+ * Reads one of the protocol's words, typed so that a comparison with a misspelt word does not compile. A
+ * newer peer may send other words, so the caller must not assume that its cases are complete.
+ */
+export function wordIn<Word extends string>(term: Term | undefined): Word | undefined {
+  return term instanceof Atom ? (term.text as Word) : undefined;
+}

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { startBridge } from "@isthmus/bridge";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
-import { Flow } from "../../../bridge/src/clients/flow.ts";
+import { PubSubWatcher } from "../../../bridge/src/clients/pubsub-watcher.ts";
 import { SiteReports } from "../../../bridge/src/clients/site-reports.ts";
 import { stateOf } from "../../../bridge/src/router/state-of.ts";
 import { webSocket } from "../../../trunk/src/ws-client.ts";
@@ -128,13 +128,13 @@ it("a node that starts and stops while the trunk is behind causes a gap", async 
   let catchUp = (): void => undefined;
   const behind = new Promise<void>((resolve) => (catchUp = resolve));
   vi.spyOn(south.router("web"), "confirmed").mockReturnValue(behind);
-  const lose = vi.spyOn(SiteReports.prototype, "lose");
-  onTestFinished(() => lose.mockRestore());
+  const reportLoss = vi.spyOn(SiteReports.prototype, "reportLoss");
+  onTestFinished(() => reportLoss.mockRestore());
   const again = await scene.shop();
-  await expect.poll(() => lose).toHaveBeenCalled();
-  lose.mockClear();
+  await expect.poll(() => reportLoss).toHaveBeenCalled();
+  reportLoss.mockClear();
   await again.node.close();
-  await expect.poll(() => lose).toHaveBeenCalled();
+  await expect.poll(() => reportLoss).toHaveBeenCalled();
   seen.length = 0;
   catchUp();
   await expect.poll(() => seen).toContain("gap");
@@ -153,8 +153,10 @@ it("a gap waits for the events that are queued at the clients' site", async () =
 
 it("ready() waits while the other site's pool sends the broadcasts to another bridge", async () => {
   const client = await (await startSites()).scene.client();
-  const realReport = Object.getOwnPropertyDescriptor(Flow.prototype, "report")!.get!;
-  const report = vi.spyOn(Flow.prototype, "report", "get").mockImplementation(function (this: Flow) {
+  const realReport = Object.getOwnPropertyDescriptor(PubSubWatcher.prototype, "report")!.get!;
+  const report = vi.spyOn(PubSubWatcher.prototype, "report", "get").mockImplementation(function (
+    this: PubSubWatcher,
+  ) {
     return this.shared.to.isRemote ? { state: "flowing", here: 0, elsewhere: 1 } : realReport.call(this);
   });
   onTestFinished(() => report.mockRestore());
