@@ -1,5 +1,6 @@
-// The old way to use a bridge, for those of 0.5.0 and for clusters without `clients: true`. The client acts like a node,
-// and asks a server on the bridge what it would ask a BEAM. The bridge's `client-service.ts` describes the requests.
+// The old way to use a bridge, for those of 0.5.0 and for clusters without `clients: true`. The client acts
+// like a node, and asks a server on the bridge what it would ask a BEAM. The bridge's `client-service.ts`
+// describes the requests.
 
 import type { CallOptions, HiddenNode } from "@isthmus/core";
 import { CLIENT_SERVICE } from "@isthmus/core/internal";
@@ -79,7 +80,8 @@ export class OldBridges {
 
   /**
    * Sends a broadcast through a bridge's entry for the PubSub.
-   * @returns false if there is no such entry, in which case the bridge may export `Phoenix.PubSub.broadcast/3` instead
+   * @returns false if there is no such entry, in which case the bridge may export
+   * `Phoenix.PubSub.broadcast/3` instead
    * @throws IsthmusError `BROADCAST_REFUSED`, or a connection error
    */
   async broadcast(
@@ -93,6 +95,7 @@ export class OldBridges {
     const text = Buffer.from(topic);
     const answer =
       this.isDraining(node) || (await this.#ask(node, tuple(atom("broadcast"), group, text), options));
+
     if (answer === undefined || answer === NO_ENTRY) return false;
     if (answer === NO_MEMBERS)
       throw clientError(
@@ -104,6 +107,7 @@ export class OldBridges {
         "BROADCAST_REFUSED",
         `The bridge ${node} does not forward this topic. Add it to the topics of the PubSub's entry, and make sure that its dispatchers include Phoenix.PubSub.`,
       );
+
     this.#node.send(
       { name: group, node },
       tuple(atom("forward_to_local"), text, message, atom("Elixir.Phoenix.PubSub")),

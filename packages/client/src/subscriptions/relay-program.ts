@@ -2,17 +2,18 @@
 //
 //   Phoenix.PubSub -> one process for each topic -> the sender -> the client
 //
-// Phoenix delivers a message without its topic, which is why each topic has its own process. The sender's mailbox is the
-// buffer. Interpreted code is slower than a broadcaster, so the mailboxes of the topics count as part of it. When the buffer is
-// full, a topic's process unsubscribes, puts a marker behind its last event, and ends. The client subscribes again when it
-// gets that marker.
+// Phoenix delivers a message without its topic, which is why each topic has its own process. The sender's
+// mailbox is the buffer. Interpreted code is slower than a broadcaster, so the mailboxes of the topics count
+// as part of it. When the buffer is full, a topic's process unsubscribes, puts a marker behind its last
+// event, and ends. The client subscribes again when it gets that marker.
 //
-// An interpreted fun contains its whole syntax tree, and each process has its own copy. So an idle topic hibernates with
-// nothing but a tiny fun, which unpacks the real loop from a binary that all topics share.
+// An interpreted fun contains its whole syntax tree, and each process has its own copy. So an idle topic
+// hibernates with nothing but a tiny fun, which unpacks the real loop from a binary that all topics share.
 //
-// The client acknowledges what it has received, and the sender stays within a window that is smaller than the node's
-// `dist_buf_busy_limit`. A paused client's connection therefore does not fill up with events, which would suspend any
-// other process that sends to the client. All processes are linked to each other and to the client, so they end together.
+// The client acknowledges what it has received, and the sender stays within a window that is smaller than the
+// node's `dist_buf_busy_limit`. A paused client's connection therefore does not fill up with events, which
+// would suspend any other process that sends to the client. All processes are linked to each other and to the
+// client, so they end together.
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Term, TermMap, type Tuple } from "@isthmus/etf";
@@ -24,12 +25,16 @@ export const WINDOW_BYTES = 512 * 1024;
 const BUFFER_BYTES = 16 * 1024 * 1024;
 /** Added to each event's size, for the memory that a message takes beyond its content. */
 const OVERHEAD_BYTES = 128;
-/** A mailbox is estimated from the size of its first event. This cap keeps one huge event from passing for a flood. */
+/**
+ * A mailbox is estimated from the size of its first event. This cap keeps one huge event from passing for a
+ * flood.
+ */
 const MAX_TYPICAL_BYTES = 16 * 1024;
 
 /**
- * The client sends `{subscribe, Id, Topic}`, `{unsubscribe, Id}` and `{received, Bytes}`. It gets `{Id, Size, Event}`,
- * `{subscribed, Id}` and `{overflow, Id, Since}`. If the node has no such PubSub server, the relay exits with `missing`.
+ * The client sends `{subscribe, Id, Topic}`, `{unsubscribe, Id}` and `{received, Bytes}`. It gets
+ * `{Id, Size, Event}`, `{subscribed, Id}` and `{overflow, Id, Since}`. If the node has no such PubSub server,
+ * the relay exits with `missing`.
  */
 const SOURCE = `
 fun(Client, PubSub, HasMoved) ->
@@ -105,7 +110,10 @@ fun(Client, PubSub, HasMoved) ->
   end)()
 end.`;
 
-/** Has `node` evaluate the relay's source. @returns a fun of the client's pid, the PubSub's name, and whether the relay has moved */
+/**
+ * Has `node` evaluate the relay's source.
+ * @returns a fun of the client's pid, the PubSub's name, and whether the relay has moved
+ */
 export async function relayProgram(own: HiddenNode, node: string, signal: AbortSignal): Promise<Term> {
   const secondOf = async (module: string, name: string, ...args: Term[]): Promise<Term> =>
     ((await own.processes.erpc.call(node, module, name, args, { signal })) as Tuple).elements[1] as Term;

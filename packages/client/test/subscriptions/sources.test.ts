@@ -10,14 +10,16 @@ afterEach(() => void vi.useRealTimers());
 
 const PUBSUB = "App.PubSub";
 
-/** A client whose nodes are played by the test. `pg` stands for the subscriptions without the client protocol. */
+/**
+ * A client whose nodes are played by the test. `pg` stands for the subscriptions without the client protocol.
+ */
 function scene(connectedBeams: string[] = []) {
   const beams = new Set(connectedBeams);
   const bridges = {
     sessions: new Map(),
     hasAny: false,
     listener: undefined as unknown as SessionListener,
-    isPlain: (node: string) => beams.has(node),
+    lacksClientProtocol: (node: string) => beams.has(node),
   };
   const node = { nodes: () => [...beams, ...bridges.sessions.keys()].map((name) => ({ node: name })) };
   const pgSource = { stop: vi.fn(), ready: vi.fn(async () => undefined) };
@@ -39,7 +41,7 @@ function scene(connectedBeams: string[] = []) {
     const session = {
       name,
       isSilent: false,
-      tell(verb: string, _parts: Term[], onAnswer: (answer: Term[]) => void) {
+      sendQuestion(verb: string, _parts: Term[], onAnswer: (answer: Term[]) => void) {
         asked.push(verb);
         onAnswer([[atom(result)]]);
       },
