@@ -1,74 +1,88 @@
-// An HTTP service in front of two GenServers, with live events. It may start before Elixir, and survives its restarts.
+// The web tier: an HTTP service that takes orders, and sends live events to browsers.
 import { createServer } from "node:http";
-import { text } from "node:stream/consumers";
-import { connect, isIsthmusError, isTemporary, ok, stringKeys } from "@isthmus/client";
+import { isIsthmusError, isTemporary, ok, stringKeys } from "@isthmus/client";
+import { shop } from "./shop.mjs";
 
-const { SHOP_NODE = "shop@127.0.0.1", SHOP_COOKIE, PORT = "8080", HOST = "127.0.0.1" } = process.env;
-const shop = await connect(SHOP_NODE, {
-  cookie: SHOP_COOKIE,
-  timeoutMs: Number.POSITIVE_INFINITY,
-  subscriptions: "relay",
-});
-const stock = shop.server("Shop.Stock", { timeoutMs: 2000 });
-const orders = shop.server("Shop.Orders", { timeoutMs: 2000 });
+const { PORT = "8080", HOST = "127.0.0.1" } = process.env;
+const MAX_NAME_LENGTH = 100;
+
+class BadRequest extends Error {}
 
 const routes = {
-  "GET /health": async () => shop.status(),
-  "GET /orders": async () => orders.call("list"),
-  "POST /orders": async (request) => {
-    const order = JSON.parse(await text(request));
-    // Validate the input, because a message that matches no clause would crash the GenServer.
-    if (typeof order?.item !== "string" || typeof order.customer !== "string") throw new SyntaxError();
-    ok(await stock.call("take", order.item));
-    return ok(await orders.call("place", stringKeys(order)));
+  "GET /health": (_query, response) => {
+    const { isReady } = shop.status();
+    answer(response, isReady ? 200 : 503, { isReady });
   },
+  "POST /orders": placeOrder,
+  "GET /events": followOrders,
 };
 
-/** Browsers that listen to `GET /events`. */
-const browsers = new Set();
-const send = (event, data) => {
-  for (const browser of browsers) browser.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
-};
-
-// If events may have been missed, tell the browsers to reload the orders.
-const events = shop.subscribe("Shop.PubSub", "orders", { onGap: () => send("reload", {}) });
-await events.ready();
-
-async function follow() {
-  for await (const [event, order] of events) send(event, order);
+async function placeOrder(query, response) {
+  // An untrusted client may not create atoms, so the keys are sent as strings.
+  const order = stringKeys({ item: nameIn(query, "item"), customer: nameIn(query, "customer") });
+  answer(response, 200, ok(await shop.call("Shop.Api", "place_order", [order])));
 }
-const following = follow();
+
+/** Sends a browser its customer's orders, and then each new one. */
+async function followOrders(query, response) {
+  // A real service takes the customer from the session.
+  const customer = nameIn(query, "customer");
+  const send = (event, data) => {
+    if (!response.headersSent) response.writeHead(200, { "content-type": "text/event-stream" });
+    response.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
+  };
+  const reload = async () => send("orders", await shop.call("Shop.Api", "list_orders", [customer]));
+
+  const orders = shop.subscribe("Shop.PubSub", `orders:${customer}`, { onGap: reload });
+  response.on("close", () => orders.close());
+
+  // Subscribing comes first, so that no order falls between the list and the events.
+  await orders.ready({ timeoutMs: 10_000 });
+  await reload();
+
+  for await (const order of orders) send("placed", order);
+  response.end();
+}
+
+function nameIn(query, key) {
+  const name = query.get(key);
+  if (!name || name.length > MAX_NAME_LENGTH)
+    throw new BadRequest(`The ${key} must have 1 to ${MAX_NAME_LENGTH} characters.`);
+  return name;
+}
+
+function answer(response, status, body) {
+  if (response.headersSent) response.end();
+  else response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+}
+
+function answerError(response, error) {
+  if (error instanceof BadRequest) {
+    answer(response, 400, { error: error.message });
+  } else if (isIsthmusError(error) && error.code === "ERROR_REPLY") {
+    answer(response, 409, { error: error.context.reason });
+  } else if (isTemporary(error) || error.name === "AbortError") {
+    answer(response, 503, { error: "Try again in a moment." });
+  } else {
+    console.error(error);
+    answer(response, 500, { error: "Internal server error." });
+  }
+}
 
 const server = createServer(async (request, response) => {
-  const path = `${request.method} ${request.url}`;
-  if (path === "GET /events") {
-    response.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();
-    browsers.add(response);
-    response.on("close", () => browsers.delete(response));
-    return;
-  }
-  const answer = (status, body) =>
-    response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
   try {
-    const route = routes[path];
-    if (route === undefined) answer(404, { error: "not found" });
-    else answer(200, await route(request));
+    const { pathname, searchParams } = new URL(request.url, "http://localhost");
+    const route = routes[`${request.method} ${pathname}`];
+    if (route === undefined) answer(response, 404, { error: "Not found." });
+    else await route(searchParams, response);
   } catch (error) {
-    if (error instanceof SyntaxError) answer(400, { error: "Send JSON with an item and a customer." });
-    else if (isIsthmusError(error) && error.code === "ERROR_REPLY")
-      answer(409, { error: error.context.reason });
-    else if (isTemporary(error)) answer(503, { error: "Try again in a moment." });
-    else {
-      console.error(error);
-      answer(500, { error: "Internal server error." });
-    }
+    answerError(response, error);
   }
 });
 server.listen(Number(PORT), HOST, () => console.log(`listening on ${server.address().port}`));
 
 process.once("SIGTERM", async () => {
   server.close();
-  for (const browser of browsers) browser.end();
   await shop.drain();
-  await following;
+  server.closeIdleConnections();
 });

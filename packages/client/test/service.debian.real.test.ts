@@ -1,95 +1,125 @@
-import { readFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
-import { ElixirNodes } from "../../../test/support/elixir-node.ts";
+import { startEpmd } from "../../../test/support/epmd.ts";
 import { describeNetwork, startNetwork } from "../../../test/support/network-namespaces.ts";
 import { OwnedProcess } from "../../../test/support/owned-process.ts";
 
 const folder = fileURLToPath(new URL("../../../examples/service/", import.meta.url));
 const pubSub = fileURLToPath(new URL("../../../test/groups/elixir/pubsub.exs", import.meta.url));
-let nodes: ElixirNodes;
-const started: OwnedProcess[] = [];
+const home = mkdtempSync(join(tmpdir(), "isthmus-service-"));
+const environment = { HOME: home, ERL_LIBS: home, LC_ALL: "C.UTF-8", ERL_FLAGS: "+S 1 +sbwt none" };
+const STARTING = { timeout: 120_000 };
+
+// With a Phoenix.PubSub in its path, the shop does not download one.
 beforeAll(async () => {
-  nodes = await ElixirNodes.start();
+  const ebin = join(home, "pubsub/ebin");
+  mkdirSync(ebin, { recursive: true });
+  await promisify(execFile)("elixirc", ["-o", ebin, pubSub], { env: { ...process.env, ...environment } });
 });
-afterAll(async () => {
-  for (const one of started) await one.stop();
-  await nodes?.stop();
-});
+afterAll(() => rmSync(home, { recursive: true, force: true }));
 
-async function program(name: string): Promise<OwnedProcess> {
-  const one = await OwnedProcess.start(name, process.execPath, [`${folder}${name}`], {
-    SHOP_COOKIE: "biscuit",
+it("one command starts a service that outlives its bridges and its Elixir node", {
+  timeout: 300_000,
+}, async () => {
+  const epmd = await startEpmd();
+  onTestFinished(() => epmd.stop());
+  const tiers = await OwnedProcess.start("service", process.execPath, [`${folder}start.mjs`], {
+    ...environment,
+    ERL_FLAGS: `${environment.ERL_FLAGS} -start_epmd false`,
+    ERL_EPMD_PORT: String(epmd.port),
     PORT: "0",
-    ERL_EPMD_PORT: String(nodes.epmd.port),
+    ADMIN_PORTS: "0,0",
   });
-  started.push(one);
-  return one;
-}
+  const stopAll = () => {
+    tiers.signal("SIGTERM");
+    return tiers.exited;
+  };
+  onTestFinished(async () => void (await stopAll()));
+  const numberAfter = (text: string): number => Number.parseInt(tiers.output.split(text).at(-1)!, 10);
+  const stop = async (name: string): Promise<void> => {
+    process.kill(numberAfter(`${name} | started with pid `), "SIGTERM");
+    await expect.poll(() => tiers.output).toContain(`${name} | ended with 0`);
+  };
 
-it("the service answers, and tells browsers what happens, before and after Elixir restarts", async () => {
-  const web = await program("web.mjs");
-  const mailer = await program("mailer.mjs");
-  await expect.poll(() => mailer.output).toContain("source has no node");
-  const startShop = () => nodes.node("shop@127.0.0.1", `${folder}shop.exs`, "biscuit", ["-r", pubSub]);
-  let shop = await startShop();
-  await expect.poll(() => web.output).toContain("listening on");
-  const url = `http://127.0.0.1:${/listening on (\d+)/.exec(web.output)?.[1]}`;
-  const order = { item: "book", customer: "Ada" };
-  const place = (body: unknown = order) =>
-    fetch(`${url}/orders`, { method: "POST", body: JSON.stringify(body) }).then(async (response) => [
-      response.status,
-      await response.json(),
-    ]);
-  const events = await fetch(`${url}/events`);
+  await expect.poll(() => tiers.output, STARTING).toContain("web | listening on");
+  await expect.poll(() => tiers.output).toContain("mailer | ready");
+  const url = `http://127.0.0.1:${numberAfter("web | listening on ")}`;
+  const health = async (): Promise<number> => (await fetch(`${url}/health`)).status;
+  const place = async (query: string) => {
+    const response = await fetch(`${url}/orders?${query}`, { method: "POST" });
+    return [response.status, await response.json()];
+  };
+
+  const events = await fetch(`${url}/events?customer=Ada`);
   let seen = "";
   const reading = (async () => {
     for await (const part of events.body as unknown as AsyncIterable<Uint8Array>) seen += Buffer.from(part);
   })();
-  expect(await place()).toMatchObject([200, { id: 1, ...order, status: "open" }]);
-  expect(await place({ ...order, item: "cup" })).toEqual([409, { error: "sold_out" }]);
-  for (const body of [null, { item: "book" }]) expect((await place(body))[0]).toBe(400);
-  await expect.poll(() => seen).toContain('event: placed\ndata: {"__struct__":"Shop.Orders"');
-  await expect.poll(() => mailer.output).toContain("Dear Ada, your book is on its way.");
-  await shop.process.stop();
-  await expect.poll(async () => (await place())[0]).toBe(503);
-  shop = await startShop();
-  await expect.poll(async () => (await place())[0]).toBe(200);
-  await expect.poll(() => seen).toContain("event: reload");
-  expect(await web.stop()).toMatchObject({ code: 0 });
+
+  expect(await place("customer=Bob&item=pen")).toMatchObject([200, { id: 1 }]);
+  expect(await place("customer=Ada&item=book")).toMatchObject([200, { id: 2, item: "book", status: "open" }]);
+  expect(await place("customer=Ada&item=cup")).toEqual([409, { error: "sold_out" }]);
+  for (const query of ["item=book", `item=book&customer=${"a".repeat(101)}`])
+    expect((await place(query))[0]).toBe(400);
+  await expect.poll(() => seen).toMatch(/event: placed\ndata: .*"item":"book"/);
+  expect(seen).not.toContain("Bob");
+  await expect.poll(() => tiers.output).toContain("Dear Ada, your book is on its way.");
+
+  await stop("bridge a");
+  await expect.poll(health).toBe(200);
+  expect(await place("customer=Ada&item=pen")).toMatchObject([200, { id: 3 }]);
+  await expect.poll(() => seen).toMatch(/event: orders\ndata: .*"item":"book"/);
+
+  await stop("shop");
+  seen = "";
+  expect((await place("customer=Ada&item=pen"))[0]).toBe(503);
+  await expect.poll(() => seen, STARTING).toContain("event: orders\ndata: []");
+  await expect.poll(() => place("customer=Ada&item=pen")).toMatchObject([200, { id: 1 }]);
+  expect(tiers.output).not.toContain("signal denied");
+
+  expect(await stopAll()).toMatchObject({ code: 0 });
   await reading;
-  expect(web.output).not.toContain("Error");
+  expect(tiers.output.match(/^web \| ended.*/gm)).toEqual(["web | ended with 0"]);
 });
 
-// Without a container engine: two hosts with the names, commands and variables of compose.yaml.
+// Without a container engine: one host for each service, with the names, commands and variables of
+// compose.yaml.
 describeNetwork("in containers", () => {
-  it("the service finds Elixir by its container name in any start order, and again after the container is replaced", async () => {
-    const { services } = parse(readFileSync(`${folder}compose.yaml`, "utf8"));
-    const [elixir] = /elixir .*exs/.exec(services.shop.command) as RegExpExecArray;
-    const [name] = services.shop.networks.default.aliases;
-    const network = await startNetwork({ hosts: 2, names: { [name]: "10.77.0.11" } });
-    const [shopHost, webHost] = network.hosts;
-    const environment = {
-      HOME: fileURLToPath(new URL("../../../.test-cache/home", import.meta.url)),
-      LC_ALL: "C.UTF-8",
+  it("the tiers find each other by name, also after the shop is replaced", { timeout: 300_000 }, async () => {
+    const { services } = parse(readFileSync(`${folder}compose.yaml`, "utf8"), { merge: true });
+    const order = ["shop", "bridge_a", "bridge_b", "web"];
+    const names = order
+      .slice(0, 3)
+      .map((name, i) => [services[name].networks.default.aliases[0], `10.77.0.${11 + i}`]);
+    const network = await startNetwork({ hosts: order.length, names: Object.fromEntries(names) });
+    onTestFinished(() => network.stop());
+    const hostOf = (name: string) => network.hosts[order.indexOf(name)]!;
+    const start = (name: string) => {
+      const [command] = /(elixir|node) [^"]*/.exec(services[name].command)!;
+      const variables = { ...environment, ...services[name].environment };
+      return hostOf(name).start(name, "env", ["-C", folder, ...command.split(" ")], variables);
     };
-    const startShop = () => {
-      const args = elixir.replace("/isthmus/examples/service/", folder).split(" ").slice(1);
-      return shopHost!.start("shop", "elixir", ["-r", pubSub, ...args], environment);
-    };
-    const [command, file] = services.web.command.split(" ");
-    const web = await webHost!.start("web", command, [`${folder}${file}`], services.web.environment);
-    let shop = await startShop();
-    const source = `fetch("http://127.0.0.1:8080/orders").then(async (it) => console.log(it.status, await it.text()))`;
-    const orders = () => webHost!.run(process.execPath, "-e", source);
-    await expect.poll(() => web.output).toContain("listening on 8080");
-    await expect.poll(orders).toBe("200 []\n");
+    const request = `fetch("http://127.0.0.1:8080/orders?customer=Ada&item=pen", { method: "POST" })`;
+    const place = () =>
+      hostOf("web").run(process.execPath, "-e", `${request}.then(({ status }) => console.log(status))`);
+
+    const web = await start("web");
+    await start("bridge_a");
+    await start("bridge_b");
+    const shop = await start("shop");
+    await expect.poll(() => web.output, STARTING).toContain("listening on 8080");
+    await expect.poll(place).toBe("200\n");
+
     await shop.stop();
-    expect(await orders()).toContain("503");
-    shop = await startShop();
-    await expect.poll(orders).toBe("200 []\n");
+    expect(await place()).toBe("503\n");
+    await start("shop");
+    await expect.poll(place, STARTING).toBe("200\n");
     expect(await web.stop()).toMatchObject({ code: 0 });
-    await network.stop();
   });
 });
