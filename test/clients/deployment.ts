@@ -1,4 +1,8 @@
-// Two Elixir nodes behind one bridge, a pool or two sites, and the things that can go wrong with them.
+// Two Elixir nodes behind one bridge, a pool or two sites. A pool also serves a third cluster, whose node
+// subscribes in Elixir.
+//
+// ISTHMUS_OLD_BRIDGE and ISTHMUS_OLD_CLIENT each name a built checkout of 0.6.0 or later. Set both to see a
+// checker fail, or one to mix two releases.
 
 import { fileURLToPath } from "node:url";
 import { BridgeCommands, command, type Started, start } from "../support/bridge-command.ts";
@@ -8,8 +12,9 @@ import { until } from "../support/until.ts";
 
 export type Topology = "one bridge" | "a pool" | "two sites";
 export const WEB_COOKIE = "the-cookie-of-the-web";
-/** Names a built checkout of 0.5.0, to see the checker fail. */
-export const OLD = process.env["ISTHMUS_OLD_CHECKOUT"];
+const { ISTHMUS_OLD_BRIDGE, ISTHMUS_OLD_CLIENT } = process.env;
+const BRIDGE = ISTHMUS_OLD_BRIDGE ? `${ISTHMUS_OLD_BRIDGE}/packages/isthmus/bin/isthmus.js` : command;
+export const CLIENT = `${ISTHMUS_OLD_CLIENT ?? fileURLToPath(new URL("../..", import.meta.url))}/packages/client/dist/index.js`;
 const SECRET = "secret: 5d1c7e0b9a8f46c2b3e1d0a9c8b7f6e5";
 
 interface Changes {
@@ -25,6 +30,7 @@ export class Deployment implements AsyncDisposable {
   /** Includes the nodes that have been stopped. */
   readonly allNodes: ElixirNode[] = [];
   readonly bridges = new Map<string, Started>();
+  subscriber: ElixirNode | undefined;
   readonly #files = new BridgeCommands();
   readonly #trunkPort: number;
 
@@ -49,21 +55,44 @@ export class Deployment implements AsyncDisposable {
   }
 
   async startNode(name: string): Promise<void> {
-    const script = fileURLToPath(new URL("shop.exs", import.meta.url));
-    const node = await this.elixir.node(`${name}@127.0.0.1`, script, "biscuit", ["--erl", "+S 1 +sbwt none"]);
+    const node = await this.#boot(name);
     this.nodes.set(name, node);
     await this.on(name, "Shop", "start", [`run${this.allNodes.push(node)}`]);
   }
 
-  /** Calls a function on a node, without a bridge. */
-  async on(name: string, module: string, fun: string, args: unknown[] = []): Promise<void> {
-    await using direct = await this.elixir.connect(`${name}@127.0.0.1`);
-    await direct.call(module, fun, args, { timeoutMs: 60_000 });
+  /** Must be called before the bridges start. */
+  async startSubscriber(): Promise<void> {
+    this.subscriber = await this.#boot("audit");
+    await this.on("audit", "Shop", "listen");
   }
 
+  #boot(name: string): Promise<ElixirNode> {
+    const script = fileURLToPath(new URL("shop.exs", import.meta.url));
+    return this.elixir.node(`${name}@127.0.0.1`, script, cookieOf(name), ["--erl", "+S 1 +sbwt none"]);
+  }
+
+  /** Calls a function on a node, without a bridge. */
+  async on<Result = void>(name: string, module: string, fun: string, args: unknown[] = []): Promise<Result> {
+    await using direct = await this.elixir.connect(`${name}@127.0.0.1`, { cookie: cookieOf(name) });
+    return await direct.call(module, fun, args, { timeoutMs: 60_000 });
+  }
+
+  /** The bridge of the pool that carries a node's broadcasts to the clients, and then the other one. */
+  async carrierFirst(node: string): Promise<[string, string]> {
+    const carriers = await this.on<string[]>(node, "Shop", "carriers");
+    return carriers.includes("to_web_b@127.0.0.1") ? ["b", "a"] : ["a", "b"];
+  }
+
+  /** Waits for `/readyz`, as the manual's rollout does. */
+  async untilReady(id: string): Promise<void> {
+    const port = /"port":(\d+),"msg":"admin server started"/.exec(this.bridges.get(id)!.output)![1];
+    const isReady = async (): Promise<boolean> => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok;
+    await until(isReady, `bridge ${id} is ready`, 90_000);
+  }
+
+  /** Resolves as soon as the process runs, which is before it is connected or ready. */
   async startBridge(id: string, changes: Changes = {}): Promise<void> {
-    const program = OLD === undefined ? command : `${OLD}/packages/isthmus/bin/isthmus.js`;
-    const bridge = start([program, "run", this.#write(id, changes)], {
+    const bridge = start([BRIDGE, "run", this.#write(id, changes), "--log-format", "json"], {
       ERL_EPMD_PORT: String(this.elixir.epmd.port),
     });
     this.bridges.set(id, bridge);
@@ -92,8 +121,11 @@ export class Deployment implements AsyncDisposable {
 
   #write(id: string, { nodes = "shop*", topics = "orders:*", maxMembers = 1000 }: Changes): string {
     const site = this.topology === "two sites" ? id : undefined;
-    const web = `{ node: to_shop_${id}@127.0.0.1, cookie: ${WEB_COOKIE}${OLD === undefined ? ", clients: true" : ""} }`;
+    const web = `{ node: to_shop_${id}@127.0.0.1, cookie: ${WEB_COOKIE}, clients: true }`;
     const shop = `{ node: to_web_${id}@127.0.0.1, cookie: biscuit, discovery: { hosts: [shop1@127.0.0.1, shop2@127.0.0.1] } }`;
+    const audit = `audit: { node: to_audit_${id}@127.0.0.1, cookie: ${cookieOf("audit")}, discovery: { hosts: [audit@127.0.0.1] } }`;
+    const entryTo = (cluster: string): string =>
+      `- { from: shop, to: ${cluster}, phoenix_pubsub: Shop.PubSub, topics: ["${topics}"], max_members: ${maxMembers} }`;
     const trunk =
       site === "a"
         ? `trunk: { site: a, sites: { b: { connect: "ws://127.0.0.1:${this.#trunkPort}/trunk", ${SECRET} } } }`
@@ -104,11 +136,17 @@ ${{ "one bridge": "", "a pool": "pool: {}", "two sites": trunk }[this.topology]}
 clusters:
   web: ${site === "b" ? "{ site: a }" : web}
   shop: ${site === "a" ? "{ site: b }" : shop}
+  ${this.subscriber ? audit : ""}
 routes:
   - { from: web, to: shop, function: Shop.run/1${site === "a" ? "" : `, nodes: "${nodes}", ready: Shop.PubSub`} }
 groups:
-  - { from: shop, to: web, phoenix_pubsub: Shop.PubSub, topics: ["${topics}"], max_members: ${maxMembers} }
+  ${entryTo("web")}
+  ${this.subscriber ? entryTo("audit") : ""}
 `;
     return this.#files.write(`${id}.yaml`, text);
   }
+}
+
+function cookieOf(node: string): string {
+  return node === "audit" ? "wafer" : "biscuit";
 }

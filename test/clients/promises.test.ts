@@ -4,20 +4,17 @@
 // - Soon after a fault, no call fails while one bridge and one node are healthy. No call runs twice.
 // - Whatever fails because of an outage is temporary.
 //
-// "Soon" is two seconds in the nightly run. Otherwise it only has to be well before the tick time, because the machine may be busy.
-// ISTHMUS_FAULTS limits a run to the faults that it names, separated by commas.
+// "Soon" is two seconds in the nightly run. Otherwise it only has to be well before the tick time, because
+// the machine may be busy. A pool gets every fault, and each hits a bridge that carries events. No fault
+// waits for the last bridge to be ready. ISTHMUS_FAULTS limits a run to the faults that it names, separated
+// by commas.
 import { setTimeout } from "node:timers/promises";
-import * as current from "@isthmus/client";
-import { epmdResolver } from "@isthmus/epmd-client";
-import { silentLogger } from "@isthmus/wire";
+import { atom } from "@isthmus/client";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { isNightly } from "../support/nightly.ts";
-import { until } from "../support/until.ts";
-import { Deployment, OLD, type Topology, WEB_COOKIE } from "./deployment.ts";
-
-const { connect, isTemporary }: typeof current =
-  OLD === undefined ? current : await import(`${OLD}/packages/client/dist/index.js`);
+import { Deployment, type Topology } from "./deployment.ts";
+import { checkCalls, checkEvents, observe } from "./observer.ts";
 
 interface Scene {
   readonly all: Deployment;
@@ -70,152 +67,80 @@ const FAULTS: Record<string, (scene: Scene) => Promise<void>> = {
   },
   async "a node drops its bridges"({ all, node }) {
     for (const id of all.bridgeIds)
-      await all.on(node, "Node", "disconnect", [current.atom(`to_web_${id}@127.0.0.1`)]);
+      await all.on(node, "Node", "disconnect", [atom(`to_web_${id}@127.0.0.1`)]);
   },
   "a scope restarts": ({ all, node }) => all.on(node, "Shop", "restart_scope"),
 };
 
-let lastCall = 0;
+const partnerOf = (bridge: string): string => (bridge === "a" ? "b" : "a");
 
-/** A web server that keeps calling, and notes what it hears. */
-class Observer {
-  readonly problems: string[] = [];
-  readonly heard = new Set<string>();
-  readonly #client: current.Client;
-  readonly #highest = new Map<string, number>();
-  #since = 0;
-  #gapAt = 0;
-  #isReordered = false;
-  #timer: NodeJS.Timeout | undefined;
+/** What an impatient operator does to a pool. */
+const OVERLAPPING_FAULTS: typeof FAULTS = {
+  async "a bridge stops while the other starts"({ all, bridge, served }) {
+    await all.stopBridge(partnerOf(bridge), "SIGTERM");
+    await all.startBridge(partnerOf(bridge));
+    await all.stopBridge(bridge, "SIGTERM");
+    await all.untilReady(partnerOf(bridge));
+    await served();
+    await all.startBridge(bridge);
+  },
+  async "a bridge stops while the other reconnects"({ all, node, bridge, served }) {
+    const partner = all.bridges.get(partnerOf(bridge))!;
+    partner.signal("SIGSTOP");
+    await all.on(node, "Node", "disconnect", [atom(`to_web_${partnerOf(bridge)}@127.0.0.1`)]);
 
-  constructor(client: current.Client) {
-    this.#client = client;
-  }
+    const stopped = all.stopBridge(bridge, "SIGTERM");
+    await setTimeout(100);
+    partner.signal("SIGCONT");
+    await stopped;
+    await all.untilReady(partnerOf(bridge));
+    await served();
+    await all.startBridge(bridge);
+  },
+};
 
-  async start(): Promise<void> {
-    const onGap = (): void => {
-      this.#gapAt = Date.now();
-      this.#isReordered = false;
-    };
-    const events = this.#client.subscribe<string>("Shop.PubSub", "orders:new", { onGap });
-    await events.ready();
-    this.#since = Date.now();
-    this.#read(events).catch((error) => this.problems.push(`the subscription has ended: ${error}`));
-    this.#timer = setInterval(() => this.call(), 50);
-  }
-
-  async call(): Promise<boolean> {
-    try {
-      await this.#client.call("Shop", "run", [++lastCall], { timeoutMs: 2000 });
-      return true;
-    } catch (error) {
-      if (!isTemporary(error)) this.problems.push(`not temporary: ${error}`);
-      return false;
-    }
-  }
-
-  /** The events that no gap has made up for. */
-  unreported(sent: readonly Sent[]): string[] {
-    const lost = sent.filter(
-      ({ event, at }) => at > Math.max(this.#since, this.#gapAt) && !this.heard.has(event),
-    );
-    return [...lost.map(({ event }) => event), ...(this.#isReordered ? ["the order"] : [])];
-  }
-
-  stop(): Promise<void> {
-    clearInterval(this.#timer);
-    return this.#client.close();
-  }
-
-  async #read(events: AsyncIterable<string>): Promise<void> {
-    for await (const event of events) {
-      const [label = "", n] = event.split(" ");
-      if (this.heard.has(event)) this.problems.push(`${event} has arrived twice`);
-      this.heard.add(event);
-      if (Number(n) < (this.#highest.get(label) ?? 0)) this.#isReordered = true;
-      else this.#highest.set(label, Number(n));
-    }
-  }
-}
-
-interface Sent {
-  readonly event: string;
-  readonly at: number;
-}
-
-function sentBy({ process }: { process: { output: string } }): Sent[] {
-  return Array.from(process.output.matchAll(/^sent (\w+ \d+) (\d+)\n/gm), ([, event, at]) => ({
-    event: event!,
-    at: Number(at),
-  }));
-}
-
-async function checkCalls(observers: readonly Observer[], fault: string): Promise<void> {
-  const failures = async (): Promise<number> => {
-    const calls = observers.flatMap((one) => Array.from({ length: 8 }, () => one.call()));
-    return (await Promise.all(calls)).filter((isAnswered) => !isAnswered).length;
-  };
-  const message = `failed calls after: ${fault}`;
-  if (isNightly) expect(await setTimeout(2000).then(failures), message).toBe(0);
-  else await expect.poll(failures, { timeout: 30_000, message }).toBe(0);
-}
-
-async function checkEvents(all: Deployment, observers: readonly Observer[], fault: string): Promise<void> {
-  const since = Date.now();
-  const flows = (): boolean =>
-    [...all.nodes.values()].every((node) =>
-      sentBy(node).some(({ event, at }) => at > since && observers.every(({ heard }) => heard.has(event))),
-    );
-  await until(flows, `events flow after: ${fault}`, 60_000);
-  const sent = all.allNodes.flatMap(sentBy);
-  const message = `lost events without a gap after: ${fault}`;
-  const unreported = (): string[] => observers.flatMap((one) => one.unreported(sent));
-  // The run goes on after a failure, so that it shows every promise that is broken.
-  await until(() => unreported().length === 0, message).catch(() =>
-    expect.soft(unreported(), message).toEqual([]),
-  );
-}
-
+const ALL_FAULTS = { ...FAULTS, ...OVERLAPPING_FAULTS };
 const TOPOLOGIES: Topology[] = ["one bridge", "a pool", "two sites"];
-const names = process.env["ISTHMUS_FAULTS"]?.split(",") ?? Object.keys(FAULTS);
-const count = isNightly ? names.length : Math.min(3, names.length);
-const plans = fc.sample(
-  fc.record({
+const wanted = process.env["ISTHMUS_FAULTS"]?.split(",") ?? Object.keys(ALL_FAULTS);
+
+function planFor(topology: Topology, index: number) {
+  const isPool = topology === "a pool";
+  const names = wanted.filter((name) => isPool || !(name in OVERLAPPING_FAULTS));
+  const count = isNightly || isPool ? names.length : Math.min(3, names.length);
+  const plans = fc.record({
     faults: fc.shuffledSubarray(names, { minLength: count, maxLength: count }),
     choices: fc.array(fc.nat(1), { minLength: count, maxLength: count }),
-  }),
-  TOPOLOGIES.length,
-);
+  });
+  return { topology, isPool, ...fc.sample(plans, TOPOLOGIES.length)[index]! };
+}
 
-it.for(TOPOLOGIES.map((topology, i) => ({ topology, ...plans[i]! })))(
+it.for(TOPOLOGIES.map(planFor))(
   "the promises hold with $topology",
   { timeout: 600_000 },
-  async ({ topology, faults, choices }, { onTestFinished }) => {
+  async ({ topology, isPool, faults, choices }, { onTestFailed }) => {
     await using all = await Deployment.create(topology);
-    const resolver = epmdResolver({ port: all.elixir.epmd.port });
-    const observe = async (): Promise<Observer> => {
-      const options = { cookie: WEB_COOKIE, resolver, timeoutMs: 120_000, logger: silentLogger };
-      const observer = new Observer(await connect(all.doors, options));
-      onTestFinished(() => observer.stop());
-      await observer.start();
-      return observer;
-    };
-    await Promise.all([all.startNode("shop1"), all.startNode("shop2")]);
+    onTestFailed(() => {
+      process.stderr.write(`The planned faults were: ${faults.join(", ")}\n`);
+      for (const [id, { output }] of all.bridges)
+        process.stderr.write(`Bridge ${id}:\n${output.slice(-4000)}\n`);
+    });
+
+    await Promise.all([all.startNode("shop1"), all.startNode("shop2"), isPool && all.startSubscriber()]);
     // The bridges start later than the clients.
-    const [observers] = await Promise.all([
-      Promise.all([observe(), observe(), observe()]),
-      ...all.bridgeIds.map((id) => all.startBridge(id)),
-    ]);
+    const [observers] = await Promise.all([observe(all), ...all.bridgeIds.map((id) => all.startBridge(id))]);
     await checkEvents(all, observers, "the start");
 
     for (const [i, fault] of faults.entries()) {
       const served = (): Promise<void> => checkCalls(observers, fault);
-      const withoutBridge = topology === "a pool" ? served : () => setTimeout(300);
-      const bridge = all.bridgeIds[choices[i]!] ?? "a";
-      await FAULTS[fault]!({ all, node: `shop${choices[i]! + 1}`, bridge, served, withoutBridge });
+      const withoutBridge = isPool ? served : () => setTimeout(300);
+      const node = `shop${choices[i]! + 1}`;
+      const [bridge] = isPool ? await all.carrierFirst(node) : [all.bridgeIds[choices[i]!] ?? "a"];
+
+      await ALL_FAULTS[fault]!({ all, node, bridge, served, withoutBridge });
       await checkEvents(all, observers, fault);
       await served();
     }
+
     expect(new Set(observers.flatMap(({ problems }) => problems))).toEqual(new Set());
     const runs = all.allNodes.flatMap(({ process }) => process.output.match(/^ran \d+\n/gm) ?? []);
     expect(runs.length).toBeGreaterThan(0);
