@@ -12,7 +12,7 @@ import { WORKLOADS } from "./workloads.mjs";
 /** How long the bystanders start new calls. */
 const CALLING_MS = 5000;
 /** When nothing has arrived over the fast line for this long, the remaining messages count as lost. */
-const SILENCE_MS = 3000;
+const SILENCE_MS = { lossLogged: 2500, otherwise: 15_000 };
 /** The heap that Node.js takes in the chart's container of 512 MiB. */
 const HEAP = "--max-old-space-size=256";
 const ERL_FLAGS =
@@ -64,7 +64,7 @@ async function measure() {
     sameNode,
     otherNode,
     lost,
-    isLossLogged: bridges.some(({ log }) => /signal dropped|node disconnected|trunk lost/.test(log)),
+    isLossLogged: isLossLogged(),
     isPauseLogged: bridges.some(({ log }) => log.includes("node paused")),
     hasCrashed: bridges.some(({ child }) => hasExited(child)),
     peakMib: Math.max(...(isPlain ? nodes : bridges).map(({ child }) => peakMibOf(child))),
@@ -102,7 +102,8 @@ async function stopCalls(node) {
 async function countLost(expected) {
   let arrived = 0;
   let lastArrival = performance.now();
-  while (arrived < expected && performance.now() - lastArrival < SILENCE_MS) {
+  const silenceMs = () => SILENCE_MS[isLossLogged() ? "lossLogged" : "otherwise"];
+  while (arrived < expected && performance.now() - lastArrival < silenceMs()) {
     await sleep(100);
     const counters = await Promise.all(nodes.map((node) => node.ask("counters")));
     const total = counters.reduce((sum, ofNode) => sum + (ofNode.arrived ?? 0), 0);
@@ -110,6 +111,10 @@ async function countLost(expected) {
     arrived = total;
   }
   return expected - arrived;
+}
+
+function isLossLogged() {
+  return bridges.some(({ log }) => /signal dropped|node disconnected|trunk lost|out of memory/.test(log));
 }
 
 async function waitUntilReachable(node, kind, server) {
