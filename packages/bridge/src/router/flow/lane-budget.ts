@@ -206,10 +206,11 @@ export class LaneBudget {
     this.#paused.set(source, { ...signal, busyBytes });
     source.pause();
     this.#timer ??= this.#clock.after(TICK_MS, this.#review);
-    this.#logPause(signal);
+    this.logPause(signal);
   }
 
-  #logPause(signal: LaneSignal): void {
+  /** Names the node that has been paused for this receiver. */
+  logPause(signal: Hop): void {
     const { source, direction } = signal;
     const now = this.#clock.now();
     const loggedAt = this.#pauseLoggedAt.get(source);

@@ -1,10 +1,8 @@
 import type { Connection } from "@isthmus/core";
 import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
-import { THRESHOLDS } from "./thresholds.ts";
+import { MINIMUM_RATE, THRESHOLDS } from "./thresholds.ts";
 
 export const TICK_MS = 10;
-/** In how many ticks a node, or another site, must read its threshold. */
-const WINDOW_TICKS = { node: 10, site: 50 };
 /** How many slow windows in a row are excused after a fast one. A long line stutters when it loses a packet. */
 const SITE_EXCUSES = 3;
 /** With this decay in each tick, `#recent` holds the bytes of about ten ticks. */
@@ -50,8 +48,9 @@ export class Pace {
     this.#sent = sent;
     // A receiver that has taken all it was given is not the bottleneck.
     if (unsent > 0) window.ticks++;
-    const hasRead = window.bytes >= (this.#isSite ? THRESHOLDS.siteReadBytes : THRESHOLDS.nodeReadBytes);
-    if (!hasRead && window.ticks < WINDOW_TICKS[this.#isSite ? "site" : "node"]) return;
+    const { threshold, windowMs } = MINIMUM_RATE[this.#isSite ? "site" : "node"];
+    const hasRead = window.bytes >= THRESHOLDS[threshold];
+    if (!hasRead && window.ticks < windowMs / TICK_MS) return;
     this.hasBeenFast ||= hasRead;
     if (hasRead && this.#isSite) this.#excuses = SITE_EXCUSES;
     this.isSlow = !hasRead && this.#excuses-- <= 0;
