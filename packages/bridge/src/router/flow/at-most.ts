@@ -1,6 +1,9 @@
 import type { Clock } from "@isthmus/wire";
 
-/** The longest time that signals wait for a mirror to start or stop, or for a node to reconnect. After that, the signals are forwarded anyway. */
+/**
+ * The longest time that signals wait for a mirror to start or stop, or for a node to reconnect. After that,
+ * the signals are forwarded anyway.
+ */
 export const SETTLE_MS = 2000;
 
 /** Waits for `promise`, but no longer than `ms`. @returns whether the promise resolved in time */

@@ -13,7 +13,8 @@ import type { Confirmation, Sender, Wait } from "./signal-queue.ts";
 const CHECK_MS = 50;
 
 /**
- * The receiving cluster's creation map entry for the sender's node. Undefined if no pid of that node has crossed yet.
+ * The receiving cluster's creation map entry for the sender's node. Undefined if no pid of that node has
+ * crossed yet.
  */
 function senderEntry(
   { translator }: Direction,
@@ -26,9 +27,9 @@ function senderEntry(
 }
 
 /**
- * Returns the egress node: our node in the receiving cluster that forwards the signals of `sender`. If the sender's
- * node has a mirror, the mirror is the egress node. Otherwise the bridge's own node is. The choice matters because a
- * BEAM closes a connection that carries links or monitors from another node's pids.
+ * Returns the egress node: our node in the receiving cluster that forwards the signals of `sender`. If the
+ * sender's node has a mirror, the mirror is the egress node. Otherwise the bridge's own node is. The choice
+ * matters because a BEAM closes a connection that carries links or monitors from another node's pids.
  */
 export function egressOf(direction: Direction, source: Connection, sender: Sender): HiddenNode {
   const { to } = direction;
@@ -46,18 +47,20 @@ export interface Hop {
 }
 
 /**
- * Keeps a signal from overtaking earlier signals on another connection to the same node (see `unconfirmed.ts`). Call
- * this only once per task. Other processes keep writing to that connection, so repeated calls could keep finding new
- * signals to wait for.
+ * Keeps a signal from overtaking earlier signals on another connection to the same node (see
+ * `unconfirmed.ts`). Call this only once per task. Other processes keep writing to that connection, so
+ * repeated calls could keep finding new signals to wait for.
  * @returns undefined if there is nothing to wait for
  */
 export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;
   const { to } = direction;
+
   let asked: { readonly answer: Promise<void>; readonly other: Connection | undefined }[] | undefined;
   for (const mirror of mirrorsOf(hop)) {
     const connection = mirror.connection(target.peer);
     if (connection === undefined) continue;
+
     const { onBridge, onMirror } = stateOf(connection).unconfirmed;
     const answer =
       connection === target
@@ -67,10 +70,12 @@ export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation |
     if (answer !== undefined) asked = [...(asked ?? []), { answer, other }];
   }
   if (asked === undefined) return undefined;
+
   let isConfirmed = false;
   const answers = Promise.all(asked.map(({ answer }) => answer)).then(() => {
     isConfirmed = true;
   });
+
   return () => {
     const isDraining = (): boolean =>
       asked.some(({ other }) => other !== undefined && stateOf(other).flowControl.isDraining);
@@ -79,9 +84,10 @@ export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation |
 }
 
 /**
- * Waits until a node has read what the bridge's own node has sent to it. If that connection has closed, a DOWN on it may
- * have been lost. The node fires the monitor itself when it notices the closure, and a new handshake makes it notice. So
- * this also waits a little for one attempt to connect, unless the node is not one that the bridge dials.
+ * Waits until a node has read what the bridge's own node has sent to it. If that connection has closed, a
+ * DOWN on it may have been lost. The node fires the monitor itself when it notices the closure, and a new
+ * handshake makes it notice. So this also waits a little for one attempt to connect, unless the node is not
+ * one that the bridge dials.
  */
 async function confirmOnBridge({ clock }: RouterContext, cluster: BridgedCluster, peer: Atom): Promise<void> {
   const { node } = cluster;
@@ -92,9 +98,9 @@ async function confirmOnBridge({ clock }: RouterContext, cluster: BridgedCluster
 }
 
 /**
- * Waits for a node's answer. The question may be stuck behind a backlog. As long as the node is reading that backlog, we
- * pause the senders instead of dropping signals. That must be checked again and again, because the answer may have to
- * come over a connection that is paused for the same reason.
+ * Waits for a node's answer. The question may be stuck behind a backlog. As long as the node is reading that
+ * backlog, we pause the senders instead of dropping signals. That must be checked again and again, because
+ * the answer may have to come over a connection that is paused for the same reason.
  */
 export function waitForAnswer({ clock }: RouterContext, answer: Promise<unknown>, isDraining: boolean): Wait {
   return isDraining
@@ -113,8 +119,8 @@ export function markWritten(hop: Hop): void {
 }
 
 /**
- * Keeps the signals of every mirror from overtaking what was just written to a node. After the DOWN for an exported
- * name, the caller's next answer may come from any node.
+ * Keeps the signals of every mirror from overtaking what was just written to a node. After the DOWN for an
+ * exported name, the caller's next answer may come from any node.
  */
 export function markForAllMirrors(cluster: BridgedCluster, written: Connection): void {
   if (cluster.isMirror(written)) return;
@@ -125,8 +131,8 @@ export function markForAllMirrors(cluster: BridgedCluster, written: Connection):
 }
 
 /**
- * Returns the mirrors through which this sender's signals may have been forwarded. If the sender is an unknown process
- * at another site, that can be any mirror of the site's nodes.
+ * Returns the mirrors through which this sender's signals may have been forwarded. If the sender is an
+ * unknown process at another site, that can be any mirror of the site's nodes.
  */
 function mirrorsOf({ direction, source, sender }: Hop): Iterable<HiddenNode> {
   if (direction.from.isRemote && !(sender instanceof Pid)) return direction.to.mirrors.values();

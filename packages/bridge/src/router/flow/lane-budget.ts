@@ -1,8 +1,9 @@
-// Limits the memory of the signals that wait for their share of a connection (`../flow/shares.ts`).
+// Limits the memory of the signals that wait for their share of a connection (`fair-scheduler.ts`).
 //
-// While the receiver reads at the minimum rate, a node with too much waiting is paused, and loses nothing. A pause stops
-// all of that node's processes, so it is too costly for a slower receiver. Signals are then dropped instead. A sender may
-// hold only a multiple of the space that is still free, so the heaviest is refused first, and leaves space for the others.
+// While the receiver reads at the minimum rate, a node with too much waiting is paused, and loses nothing. A
+// pause stops all of that node's processes, so it is too costly for a slower receiver. Signals are then
+// dropped instead. A sender may hold only a multiple of the space that is still free, so the heaviest is
+// refused first, and leaves space for the others.
 
 import type { Connection } from "@isthmus/core";
 import { type Atom, Pid } from "@isthmus/etf";
@@ -11,20 +12,25 @@ import { OWN_SHARE } from "../../plan/options.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
 import type { Hop } from "./egress.ts";
+import type { FairScheduler } from "./fair-scheduler.ts";
 import { TICK_MS } from "./pace.ts";
 import { Accounts, type Payer, payerOf } from "./payer.ts";
 import { queueMemory } from "./queue-memory.ts";
-import type { Shares } from "./shares.ts";
 import { type Budget, type QueuedSignal, TASK_BYTES } from "./signal-queue.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
-/** How many times the free space may be held by a process, by a flow, and by a flow when a light process adds to it. */
-const TIMES_FREE = { process: 5, flow: 6, light: 12 };
-/** The part of the budget that is kept for flows with almost nothing waiting. */
+/**
+ * A process may hold up to five times the remaining free space, and a size class six times. A process with
+ * little waiting may add to its size class until that holds twelve times the free space.
+ */
+const TIMES_FREE = { process: 5, sizeClass: 6, light: 12 };
+/** The part of the budget that is kept for size classes with almost nothing waiting. */
 const RESERVE = 1 / 16;
 /** What a lane is charged besides its signals. */
 const LANE_BYTES = 1500;
-/** A flood keeps half of the budget in use, so a fast receiver gets this much more for a moment of slowness. */
+/**
+ * A flood keeps half of the budget in use, so a fast receiver gets this much more for a moment of slowness.
+ */
 const FAST_RECEIVER_EXTRA = 1 / 2;
 /** A flood pauses its node many times a second, which is logged only this often. */
 const LOG_PAUSE_MS = 30_000;
@@ -32,22 +38,25 @@ const LOG_PAUSE_MS = 30_000;
 /** A signal that has to wait. */
 export interface LaneSignal extends Hop {
   readonly size: number;
-  /** Whether its connection serves only this receiver, as one to a mirror does. It may then be paused for any time. */
+  /**
+   * Whether its connection serves only this receiver, as one to a mirror does. It may then be paused for any
+   * time.
+   */
   readonly isDedicated?: boolean;
 }
 
 export class LaneBudget {
   bytes = 0;
-  readonly #shares: Shares;
+  readonly #scheduler: FairScheduler;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #pauseLoggedAt = new WeakMap<Connection, number>();
-  /** By process, by flow and by sending connection. */
-  readonly #held = new Accounts<string | Connection>();
+  /** By process, by size class and by sending connection. */
+  readonly #heldBytes = new Accounts<string | Connection>();
   /** The processes that are losing their signals, each with the gaps that are about to be reported. */
   readonly #dropping = new Map<string, Set<string>>();
   /** How many bytes of a connection must be sent before it is read again. */
-  readonly #owed = new Accounts<Connection>();
+  readonly #bytesUntilResume = new Accounts<Connection>();
   readonly #paused = new Map<Connection, LaneSignal & { readonly busyBytes: number }>();
   /** The budgets that {@link LaneBudget.of} has returned. */
   readonly #budgets = {
@@ -58,15 +67,15 @@ export class LaneBudget {
   #huge: QueuedSignal | undefined;
   #timer: Timer | undefined;
 
-  constructor(shares: Shares, clock: Clock, logger: Logger) {
-    this.#shares = shares;
+  constructor(scheduler: FairScheduler, clock: Clock, logger: Logger) {
+    this.#scheduler = scheduler;
     this.#clock = clock;
     this.#logger = logger;
   }
 
   /** Whether signals that wait for this connection count towards this budget. */
   get applies(): boolean {
-    return this.bytes > 0 || this.#shares.isBehind;
+    return this.bytes > 0 || this.#scheduler.isBehind;
   }
 
   get usage(): number {
@@ -74,19 +83,19 @@ export class LaneBudget {
   }
 
   get #maxBytes(): number {
-    return THRESHOLDS.laneBytes * (this.#shares.hasBeenFast ? 1 + FAST_RECEIVER_EXTRA : 1);
+    return THRESHOLDS.laneBytes * (this.#scheduler.hasBeenFast ? 1 + FAST_RECEIVER_EXTRA : 1);
   }
 
   /**
-   * Checks that one more signal may wait. Once a process has lost a signal, it loses all further ones until its lane is
-   * empty, so that one report of the gap covers them all.
+   * Checks that one more signal may wait. Once a process has lost a signal, it loses all further ones until
+   * its lane is empty, so that one report of the gap covers them all.
    */
   refusal(signal: LaneSignal): Refusal | undefined {
     const payer = payerOf(signal, signal.size);
     if (!this.#dropping.has(payer.process)) {
-      if (this.#mayPause(signal) || this.#accepts(payer, this.#free(signal, this.#maxBytes)))
+      if (this.#mayPause(signal) || this.#accepts(payer, this.#freeBytes(signal, this.#maxBytes)))
         return undefined;
-      if (this.#held.has(payer.process)) this.#dropping.set(payer.process, new Set());
+      if (this.#heldBytes.has(payer.process)) this.#dropping.set(payer.process, new Set());
     }
 
     const node = senderNodeOf(signal);
@@ -132,12 +141,13 @@ export class LaneBudget {
   #accepts(payer: Payer, free: number): boolean {
     const { laneBytes, shareBytes } = THRESHOLDS;
     const cost = this.#costOf(payer, TASK_BYTES);
-    const [own, flow] = [this.#held.of(payer.process) + cost, this.#held.of(payer.flow) + cost];
-    if (flow <= laneBytes / OWN_SHARE) return cost <= free;
+    const ofProcess = this.#heldBytes.of(payer.process) + cost;
+    const ofSizeClass = this.#heldBytes.of(payer.sizeClass) + cost;
+    if (ofSizeClass <= laneBytes / OWN_SHARE) return cost <= free;
+
     const left = free - cost - laneBytes * RESERVE;
-    return (
-      own <= left * TIMES_FREE.process && flow <= left * TIMES_FREE[own <= shareBytes ? "light" : "flow"]
-    );
+    const timesFree = ofProcess <= shareBytes ? TIMES_FREE.light : TIMES_FREE.sizeClass;
+    return ofProcess <= left * TIMES_FREE.process && ofSizeClass <= left * timesFree;
   }
 
   /** As in the backlog, one message may have any size. */
@@ -146,11 +156,11 @@ export class LaneBudget {
   }
 
   #costOf({ process, size }: Payer, overhead: number): number {
-    const ofLane = this.#held.has(process) ? 0 : LANE_BYTES;
+    const ofLane = this.#heldBytes.has(process) ? 0 : LANE_BYTES;
     return overhead + ofLane + (this.#isHuge(size) ? THRESHOLDS.laneBytes / 4 : size);
   }
 
-  #free({ direction }: Hop, maxBytes = THRESHOLDS.laneBytes): number {
+  #freeBytes({ direction }: Hop, maxBytes = THRESHOLDS.laneBytes): number {
     const { backlogs, laneBytes } = direction.to.limits;
     const inCluster = backlogs.maxBytes * (1 - backlogs.usage) - laneBytes;
     return Math.min(maxBytes - this.bytes, inCluster, queueMemory.freeBytes);
@@ -168,21 +178,21 @@ export class LaneBudget {
     const { source } = signal;
     const payer = payerOf(signal, signal.size);
     this.#count(signal, payer, -cost);
-    if (!this.#held.has(payer.process)) this.#dropping.delete(payer.process);
+    if (!this.#heldBytes.has(payer.process)) this.#dropping.delete(payer.process);
 
-    this.#owed.add(source, -cost);
-    if (!this.#owed.has(source) || !this.#held.has(source)) this.#resume(source);
+    this.#bytesUntilResume.add(source, -cost);
+    if (!this.#bytesUntilResume.has(source) || !this.#heldBytes.has(source)) this.#resume(source);
   }
 
-  #count({ source, direction }: Hop, { process, flow }: Payer, bytes: number): void {
-    for (const key of [process, flow, source]) this.#held.add(key, bytes);
+  #count({ source, direction }: Hop, { process, sizeClass }: Payer, bytes: number): void {
+    for (const key of [process, sizeClass, source]) this.#heldBytes.add(key, bytes);
     this.bytes += bytes;
     direction.to.limits.laneBytes += bytes;
   }
 
   /** A stalled queue may be waiting for an answer that has to come over the paused connection. */
   #mayPause({ direction, source, target, isDedicated }: LaneSignal): boolean {
-    if (this.#shares.isSlow && isDedicated !== true) return false;
+    if (this.#scheduler.isSlow && isDedicated !== true) return false;
     if (target.closeReason !== undefined) return false;
     // This pause cannot deadlock, because it ends as soon as the receiver has read what it was given.
     if (isDedicated === true && target.unsent > 0) return true;
@@ -191,21 +201,27 @@ export class LaneBudget {
 
   /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
   #mustPause(signal: LaneSignal): boolean {
-    const spare = this.#free(signal) - THRESHOLDS.laneBytes / 4;
-    return this.#held.of(signal.source) > 2 * spare && this.#mayPause(signal);
+    const spare = this.#freeBytes(signal) - THRESHOLDS.laneBytes / 4;
+    return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
   }
 
-  /** Reads from a node half as fast as its lanes drain. One long pause would time out the calls of its other processes. */
+  /**
+   * Reads from a node half as fast as its lanes drain. One long pause would time out the calls of its other
+   * processes.
+   */
   #slowDown(signal: LaneSignal, cost: number): void {
     const { source } = signal;
-    this.#owed.add(source, 2 * cost);
-    if (this.#owed.of(source) < 2 * THRESHOLDS.chunkBytes || this.#paused.has(source)) return;
-    // Each node is paused only after its message has arrived. Beyond the budget, the others must stop reading large ones too.
-    const busyBytes = this.#free(signal) < 0 && signal.isDedicated !== true ? signal.size : 0;
+    this.#bytesUntilResume.add(source, 2 * cost);
+    if (this.#bytesUntilResume.of(source) < 2 * THRESHOLDS.chunkBytes || this.#paused.has(source)) return;
+
+    // Each node is paused only after its message has arrived. Beyond the budget, the others must stop reading
+    // large ones too.
+    const busyBytes = this.#freeBytes(signal) < 0 && signal.isDedicated !== true ? signal.size : 0;
     signal.direction.from.limits.message.fragments.countBusy(busyBytes);
     this.#paused.set(source, { ...signal, busyBytes });
     source.pause();
-    this.#timer ??= this.#clock.after(TICK_MS, this.#review);
+
+    this.#timer ??= this.#clock.after(TICK_MS, this.#reviewPauses);
     this.logPause(signal);
   }
 
@@ -221,15 +237,16 @@ export class LaneBudget {
     this.#logger.warn({ cluster: direction.from.id, node: senderNodeOf(signal), receiver }, "node paused");
   }
 
-  readonly #review = (): void => {
+  readonly #reviewPauses = (): void => {
     for (const [source, signal] of this.#paused) if (!this.#mustPause(signal)) this.#resume(source);
-    this.#timer = this.#paused.size > 0 ? this.#clock.after(TICK_MS, this.#review) : undefined;
+    this.#timer = this.#paused.size > 0 ? this.#clock.after(TICK_MS, this.#reviewPauses) : undefined;
   };
 
   #resume(source: Connection): void {
-    this.#owed.delete(source);
+    this.#bytesUntilResume.delete(source);
     const paused = this.#paused.get(source);
     if (paused === undefined) return;
+
     this.#paused.delete(source);
     paused.direction.from.limits.message.fragments.countBusy(-paused.busyBytes);
     source.resume();

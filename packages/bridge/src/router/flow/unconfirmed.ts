@@ -1,11 +1,12 @@
-// A node that has a mirror reaches each node of the other cluster over two connections: one from the mirror and one
-// from the bridge's own node. Ordinary messages use the mirror's connection. But a spawn reply, DOWN or exit must use
-// the connection on which the request, monitor or link arrived, which may be the bridge's. The receiver reads the two
-// connections independently, so a signal on one connection could overtake an earlier signal on the other.
+// A node that has a mirror reaches each node of the other cluster over two connections: one from the mirror
+// and one from the bridge's own node. Ordinary messages use the mirror's connection. But a spawn reply, DOWN
+// or exit must use the connection on which the request, monitor or link arrived, which may be the bridge's.
+// The receiver reads the two connections independently, so a signal on one connection could overtake an
+// earlier signal on the other.
 //
-// To prevent that, we remember which processes have written to each connection since its last barrier. Before a process
-// switches connections, it waits for a barrier on the old connection. A process that stays on one connection never
-// waits.
+// To prevent that, we remember which processes have written to each connection since its last barrier. Before
+// a process switches connections, it waits for a barrier on the old connection. A process that stays on one
+// connection never waits.
 
 import { Pid } from "@isthmus/etf";
 import type { Sender } from "./signal-queue.ts";
@@ -44,6 +45,7 @@ class Senders {
   confirm(sender: Sender, sendBarrier: () => Promise<void>): Promise<void> | undefined {
     const bits = bitsOf(sender);
     if ((this.#recent & bits) === 0) return (this.#asked & bits) === 0 ? undefined : this.#answer;
+
     this.#asked |= this.#recent;
     this.#recent = 0;
     const answer = sendBarrier().then(() => {
@@ -55,11 +57,13 @@ class Senders {
 }
 
 /**
- * Tracks the signals that a node may not have read yet, both on its connection to a mirror and on its connection to the
- * bridge's own node.
+ * Tracks the signals that a node may not have read yet, both on its connection to a mirror and on its
+ * connection to the bridge's own node.
  */
 export class Unconfirmed {
   readonly onMirror = new Senders(0);
-  /** Nothing was recorded before the mirror connected, so any process may have used the bridge's connection. */
+  /**
+   * Nothing was recorded before the mirror connected, so any process may have used the bridge's connection.
+   */
   readonly onBridge = new Senders(EVERYONE);
 }

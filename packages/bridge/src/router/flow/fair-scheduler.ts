@@ -1,9 +1,10 @@
 // Keeps one heavy sender from filling a slow connection for everybody.
 //
-// A connection's backlog is a single queue, so whatever gets into it delays all later signals. While the connection is
-// behind, it is therefore filled in rounds. In each round, a process may write one share, and a flow four (`payer.ts`). A
-// signal beyond that waits in its sender's lane of the `SignalQueue`, where it delays nobody else. A light sender never
-// uses up its share, and so passes the heavy ones. The next round starts when the connection has sent most of the last.
+// A connection's backlog is a single queue, so whatever gets into it delays all later signals. While the
+// connection is behind, it is therefore filled in rounds. In each round, a process may write one share, and a
+// size class four (`payer.ts`). A signal beyond that waits in its sender's lane of the `SignalQueue`, where
+// it delays nobody else. A light sender never uses up its share, and so passes the heavy ones. The next round
+// starts when the connection has sent most of the last.
 //
 // `lane-budget.ts` limits the memory of the waiting signals.
 
@@ -17,11 +18,11 @@ import { Accounts, type Payer, payerOf } from "./payer.ts";
 import type { Wait } from "./signal-queue.ts";
 import { SIGNAL_BYTES, THRESHOLDS } from "./thresholds.ts";
 
-const SHARES_PER_FLOW = 4;
+const SHARES_PER_SIZE_CLASS = 4;
 /** However many senders there are, they fill the backlog only this far, not counting its largest message. */
 const FULL_BYTES = MAX_BACKLOG_BYTES / 4;
 /** The measuring stops after this many ticks without a backlog. */
-const CALM_TICKS = 20;
+const IDLE_TICKS = 20;
 
 interface Waiter {
   readonly payer: Payer;
@@ -29,22 +30,28 @@ interface Waiter {
 }
 
 /** Decides when each sender may write to one connection. */
-export class Shares {
+export class FairScheduler {
   readonly #connection: Connection;
   readonly #clock: Clock;
   readonly #isSite: boolean;
   /** Exists only while the connection is busy, so that an old measurement is never used. */
   #pace: Pace | undefined;
-  #calmTicks = 0;
-  #share = THRESHOLDS.shareBytes;
-  /** What each process and flow has written in this round. */
-  #used = new Accounts<string>();
-  /** The large messages that are being sent in fragments, and the signals behind them. They outlast their round. */
+  #idleTicks = 0;
+  #shareBytes = THRESHOLDS.shareBytes;
+  /** What each process and size class has written in this round. */
+  #usedBytes = new Accounts<string>();
+  /**
+   * The large messages that are being sent in fragments, and the signals behind them. They outlast their
+   * round.
+   */
   #unfinished: { readonly payer: Payer; readonly frame: { readonly bytes: number } }[] = [];
-  #largest = 0;
-  /** Once the connection has sent this much, the round ends even if signals that take no share keep the backlog high. */
+  #largestFrameBytes = 0;
+  /**
+   * Once the connection has sent this much, the round ends even if signals that take no share keep the
+   * backlog high.
+   */
   #roundEnd: number | undefined;
-  /** By flow, in the order of arrival. */
+  /** By size class, in the order of arrival. */
   readonly #waiters = new Map<string, Set<Waiter>>();
   /** The processes that have been woken and charged, but have not written yet. */
   readonly #woken = new Set<string>();
@@ -59,7 +66,7 @@ export class Shares {
     const { backlog, closeReason } = this.#connection;
     if (closeReason !== undefined) return false;
     if (this.#pace === undefined) return backlog > THRESHOLDS.behindBytes;
-    return this.#waiters.size + this.#woken.size > 0 || backlog > this.#pace.room;
+    return this.#waiters.size + this.#woken.size > 0 || backlog > this.#pace.targetBacklog;
   }
 
   /** See {@link Pace.isSlow}. */
@@ -79,118 +86,142 @@ export class Shares {
    */
   wait(hop: Hop, size: number, isCharged: boolean): Wait | undefined {
     if (!this.isBehind) return undefined;
-    this.#start();
+    this.#startMeasuring();
+
     const payer = payerOf(hop, size);
-    const hasTurn = this.#woken.delete(payer.process) || isCharged;
-    if (this.#fits(size) && (hasTurn || this.#take(payer))) return undefined;
-    const waiters = this.#waiters.get(payer.flow) ?? new Set();
-    this.#waiters.set(payer.flow, waiters);
+    const wasWoken = this.#woken.delete(payer.process);
+    if (this.#fits(size)) {
+      if (wasWoken || isCharged) return undefined;
+      if (this.#hasShareLeft(payer)) {
+        this.#charge(payer, size + SIGNAL_BYTES);
+        return undefined;
+      }
+    }
+
+    const waiters = this.#waiters.get(payer.sizeClass) ?? new Set();
+    this.#waiters.set(payer.sizeClass, waiters);
     return { reason: "share", until: new Promise<void>((wake) => waiters.add({ payer, wake })) };
   }
 
-  /** Records a signal that the connection has queued as its newest frame, instead of making it ready to send. */
+  /**
+   * Records a signal that the connection has queued as its newest frame, instead of making it ready to send.
+   */
   queued(hop: Hop, size: number): void {
     if (!this.isBehind) return;
-    this.#start();
+    this.#startMeasuring();
+
     const frame = this.#connection.signals.frames.newest!;
     this.#unfinished.push({ payer: payerOf(hop, size), frame });
-    this.#largest = Math.max(this.#largest, frame.bytes);
+    this.#largestFrameBytes = Math.max(this.#largestFrameBytes, frame.bytes);
   }
 
   /** Large messages may use only half of the space, so that they never keep small ones out. */
   #fits(size: number): boolean {
-    const others = this.#connection.backlog + size - Math.max(size, this.#largest);
+    const others = this.#connection.backlog + size - Math.max(size, this.#largestFrameBytes);
     return others <= (size > SIZES.fragmentBytes ? FULL_BYTES / 2 : FULL_BYTES);
   }
 
-  #isSpent(flow: string): boolean {
-    return this.#used.of(flow) >= SHARES_PER_FLOW * this.#share;
+  #isSpent(sizeClass: string): boolean {
+    return this.#usedBytes.of(sizeClass) >= SHARES_PER_SIZE_CLASS * this.#shareBytes;
   }
 
-  /** Charges a signal, unless its process or flow has used up its share. */
-  #take(payer: Payer): boolean {
-    if (this.#used.of(payer.process) >= this.#share || this.#isSpent(payer.flow)) return false;
-    if (this.#wouldFlush(payer)) return false;
-    this.#charge(payer, payer.size + SIGNAL_BYTES);
-    return true;
+  #hasShareLeft(payer: Payer): boolean {
+    if (this.#usedBytes.of(payer.process) >= this.#shareBytes || this.#isSpent(payer.sizeClass)) return false;
+    return !this.#wouldFlush(payer);
   }
 
   /**
-   * A DOWN for a name that queues behind its node's fragments makes the connection send them all at once, ahead of every
-   * other node's signals (`writeDown`). So it waits for them here, and its node starts no large message meanwhile.
+   * A DOWN for a name that queues behind its node's fragments makes the connection send them all at once,
+   * ahead of every other node's signals (`writeDown`). So it waits for them here, and its node starts no
+   * large message meanwhile.
    */
-  #wouldFlush({ flow, downs, size }: Payer): boolean {
-    if (flow === downs) return this.#unfinished.some(({ payer }) => payer.downs === downs);
+  #wouldFlush({ sizeClass, downs, size }: Payer): boolean {
+    if (sizeClass === downs) return this.#unfinished.some(({ payer }) => payer.downs === downs);
     return size > SIZES.fragmentBytes && (this.#waiters.has(downs) || this.#woken.has(downs));
   }
 
-  #charge({ process, flow, size }: Payer, bytes: number): void {
-    this.#used.add(process, bytes);
-    // Other signals pass between the fragments of a large message, so it takes only one share of its flow.
-    this.#used.add(flow, size > SIZES.fragmentBytes ? Math.min(bytes, this.#share) : bytes);
+  #charge({ process, sizeClass, size }: Payer, bytes: number): void {
+    this.#usedBytes.add(process, bytes);
+    // Other signals pass between the fragments of a large message, so it takes only one share of its size
+    // class.
+    this.#usedBytes.add(sizeClass, size > SIZES.fragmentBytes ? Math.min(bytes, this.#shareBytes) : bytes);
   }
 
-  #start(): void {
+  #startMeasuring(): void {
     if (this.#pace !== undefined) return;
+
     this.#pace = new Pace(this.#connection, this.#isSite);
-    this.#calmTicks = 0;
-    this.#connection.onSent = () => this.#proceed();
+    this.#idleTicks = 0;
+    this.#connection.onSent = () => this.#startRoundIfReady();
     this.#clock.after(TICK_MS, this.#tick);
   }
 
   readonly #tick = (): void => {
     const { backlog, closeReason } = this.#connection;
-    this.#calmTicks = backlog > 0 || this.isBehind ? 0 : this.#calmTicks + 1;
+    this.#idleTicks = backlog > 0 || this.isBehind ? 0 : this.#idleTicks + 1;
+
     // A signal may have been cancelled while it waited, and then never uses its turn.
     this.#woken.clear();
-    if (closeReason !== undefined || this.#calmTicks > CALM_TICKS) {
-      this.#stop();
+    if (closeReason !== undefined || this.#idleTicks > IDLE_TICKS) {
+      this.#stopMeasuring();
       return;
     }
+
     this.#pace!.tick();
-    this.#proceed();
+    this.#startRoundIfReady();
     this.#clock.after(TICK_MS, this.#tick);
   };
 
-  #stop(): void {
+  #stopMeasuring(): void {
     this.#pace = undefined;
     this.#connection.onSent = undefined;
-    this.#share = THRESHOLDS.shareBytes;
+    this.#shareBytes = THRESHOLDS.shareBytes;
     this.#unfinished = [];
+
     for (const waiters of this.#waiters.values()) for (const { wake } of waiters) wake();
     this.#waiters.clear();
   }
 
-  /** Starts the next round if the connection is ready for it. */
-  #proceed(): void {
+  #startRoundIfReady(): void {
     if (this.#woken.size > 0) return;
+
     const { backlog, sent, signals } = this.#connection;
     const { pending, bytes, readyBytes } = signals.frames;
-    const { room } = this.#pace!;
+    const { targetBacklog } = this.#pace!;
     const ready = backlog - (bytes - readyBytes);
     this.#roundEnd ??= sent + ready;
     // A fragment is sent only when nothing else is ready, so a standing backlog would starve large messages.
-    if (ready > (pending ? SIZES.fragmentBytes : room) && sent <= this.#roundEnd) return;
-    this.#roundEnd = undefined;
-    this.#share = Math.max(THRESHOLDS.shareBytes, room / (1 + this.#waiters.size));
-    if (this.#used.size > 0) this.#used = new Accounts();
-    this.#unfinished = this.#unfinished.filter(({ frame }) => frame.bytes > 0);
-    this.#largest = 0;
-    for (const { payer, frame } of this.#unfinished) {
-      this.#charge(payer, frame.bytes);
-      this.#largest = Math.max(this.#largest, frame.bytes);
-    }
-    for (const [flow, waiters] of this.#waiters) this.#wake(flow, waiters);
+    if (ready > (pending ? SIZES.fragmentBytes : targetBacklog) && sent <= this.#roundEnd) return;
+
+    this.#startRound(targetBacklog);
   }
 
-  #wake(flow: string, waiters: Set<Waiter>): void {
+  #startRound(targetBacklog: number): void {
+    this.#roundEnd = undefined;
+    this.#shareBytes = Math.max(THRESHOLDS.shareBytes, targetBacklog / (1 + this.#waiters.size));
+    if (this.#usedBytes.size > 0) this.#usedBytes = new Accounts();
+
+    this.#unfinished = this.#unfinished.filter(({ frame }) => frame.bytes > 0);
+    this.#largestFrameBytes = 0;
+    for (const { payer, frame } of this.#unfinished) {
+      this.#charge(payer, frame.bytes);
+      this.#largestFrameBytes = Math.max(this.#largestFrameBytes, frame.bytes);
+    }
+
+    for (const [sizeClass, waiters] of this.#waiters) this.#wake(sizeClass, waiters);
+  }
+
+  #wake(sizeClass: string, waiters: Set<Waiter>): void {
     for (const waiter of waiters) {
-      if (this.#isSpent(flow)) break;
-      if (!this.#fits(waiter.payer.size) || !this.#take(waiter.payer)) continue;
+      if (this.#isSpent(sizeClass)) break;
+      if (!this.#fits(waiter.payer.size) || !this.#hasShareLeft(waiter.payer)) continue;
+
+      this.#charge(waiter.payer, waiter.payer.size + SIGNAL_BYTES);
       this.#woken.add(waiter.payer.process);
       waiters.delete(waiter);
       waiter.wake();
     }
-    if (waiters.size === 0) this.#waiters.delete(flow);
+
+    if (waiters.size === 0) this.#waiters.delete(sizeClass);
   }
 }
