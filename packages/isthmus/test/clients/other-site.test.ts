@@ -63,11 +63,11 @@ async function startSites({ hasLocalSource = false } = {}) {
     await expect.poll(() => seen.pop()).toBe("gap");
   }
   const web = south.router("web");
-  const { shares } = stateOf(web.connectionsOf(web.node)[0]!);
+  const { scheduler } = stateOf(web.connectionsOf(web.node)[0]!);
   const held: (() => void)[] = [];
-  const isBehind = vi.spyOn(shares, "isBehind", "get").mockReturnValue(true);
+  const isBehind = vi.spyOn(scheduler, "isBehind", "get").mockReturnValue(true);
   const wait = vi
-    .spyOn(shares, "wait")
+    .spyOn(scheduler, "wait")
     .mockImplementation((_hop, size) =>
       size < HEAVY.length
         ? undefined
