@@ -99,7 +99,12 @@ defmodule Isthmus.PoolTest do
 
     test "a broken edit fails every call, and is logged once", %{group: group, tmp_dir: folder} = context do
       script = Path.join(folder, "run.sh")
-      write = &(File.write!(script <> ".new", &1) && File.rename!(script <> ".new", script))
+
+      write = fn text ->
+        File.write!(script <> ".new", text)
+        File.rename!(script <> ".new", script)
+      end
+
       write.("exec node '#{path()}'")
       start(context, 2, command: ["sh", "run.sh"], cd: folder, watch: ["run.sh"])
 

@@ -1,7 +1,6 @@
 // A strategy may be the application's own code, so we rely neither on what it reports nor on its not failing.
 
-import { type Clock, type IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
-import { catching } from "@isthmus/wire/internal";
+import { type IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { strategiesError } from "./errors.ts";
 import type { Discovery, Strategy } from "./strategy.ts";
 
@@ -9,7 +8,8 @@ import type { Discovery, Strategy } from "./strategy.ts";
 export function checkedDiscovery(report: unknown): Discovery {
   const { ok, nodes, error } = (report ?? {}) as Readonly<Record<string, unknown>>;
   if (ok === false) return { ok, error: discoveryError(error) };
-  if (ok && Array.isArray(nodes) && nodes.every((node) => typeof node === "string")) return report as Discovery;
+  if (ok && Array.isArray(nodes) && nodes.every((node) => typeof node === "string"))
+    return report as Discovery;
 
   const message =
     "The strategy's report is invalid. Report { ok: true, nodes } with an array of node names, or { ok: false, error }.";
@@ -21,16 +21,9 @@ function discoveryError(cause: unknown): IsthmusError {
 
   // Only the message is shown, because the other fields of an HTTP client's error may hold credentials.
   const text = typeof cause === "string" ? cause : (cause as Error | undefined)?.message;
-  const message = typeof text === "string" ? `The discovery source failed: ${text}` : "The discovery source failed.";
+  const message =
+    typeof text === "string" ? `The discovery source failed: ${text}` : "The discovery source failed.";
   return strategiesError("DISCOVERY_FAILED", message, { cause });
-}
-
-/** Returns a clock for a strategy, which calls `failed` if the callback of a timer throws or rejects. */
-export function guardedClock(clock: Clock, failed: (error: unknown) => void): Clock {
-  return {
-    now: () => clock.now(),
-    after: (ms, run, options) => clock.after(ms, () => catching(run, failed), options),
-  };
 }
 
 /** Stops a strategy, and only logs a failure. */

@@ -13,7 +13,7 @@ import {
   type Timeout,
   type Timer,
 } from "@isthmus/wire";
-import { catching, millisecondsOf } from "@isthmus/wire/internal";
+import { catching, logListenerFailure, millisecondsOf } from "@isthmus/wire/internal";
 import {
   type CredentialOptions,
   type Credentials,
@@ -330,7 +330,7 @@ export class TrunkLink {
 
   /** Ends a session whose `onSession` has failed, because nothing may be reading it. */
   #abandon(session: Session, error: unknown): void {
-    this.#logger.error({ event: "onSession", error }, "listener failed");
+    logListenerFailure(this.#logger, "onSession", error);
     session.on("error", () => undefined);
     if (this.#session !== session) return;
 

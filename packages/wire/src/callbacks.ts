@@ -1,6 +1,7 @@
 // Runs the application's callbacks. One that fails must neither end the process nor leave our own state half
 // changed. Any of them may be an async function, whatever its type says.
 
+import type { Clock } from "./clock.ts";
 import { IsthmusError } from "./errors.ts";
 import { promiseOf } from "./promise-of.ts";
 
@@ -31,4 +32,12 @@ export function synchronous<T>(hook: string, answer: T): T {
   promise.catch(() => undefined);
   const message = `${hook} returned a promise, but must answer at once. Use a function that is not async.`;
   throw new IsthmusError("OPTION_INVALID", message, { context: { hook } });
+}
+
+/** Returns a clock for the application, which calls `failed` if the callback of a timer throws or rejects. */
+export function guardedClock(clock: Clock, failed: (error: unknown) => void): Clock {
+  return {
+    now: () => clock.now(),
+    after: (ms, run, options) => clock.after(ms, () => catching(run, failed), options),
+  };
 }

@@ -45,7 +45,12 @@ export function guardedLogger(logger: Logger): Logger {
 
 /** Runs a callback of the application. If it throws or rejects, the error is logged and we carry on. */
 export function guarded<T>(logger: Logger, event: string, run: () => T): T | undefined {
-  return catching(run, (error) => logger.error({ event, error }, "listener failed"));
+  return catching(run, (error) => logListenerFailure(logger, event, error));
+}
+
+/** Logs the failure of a callback for which {@link guarded} is not enough. */
+export function logListenerFailure(logger: Logger, event: string, error: unknown): void {
+  logger.error({ event, error }, "listener failed");
 }
 
 /** Log lines are counted in periods of this length. */
@@ -71,10 +76,10 @@ interface Window {
  * `cluster`, and at most 50 times for one `address`, `node` or `peer`. At the end of the 30 seconds, a summary line
  * reports how many lines were omitted. Debug lines are not limited.
  */
-export function boundedLogger(logger: Logger, clock: Clock): Logger {
-  if (bounded.has(logger)) return logger;
+export function boundedLogger(target: Logger, clock: Clock): Logger {
+  if (bounded.has(target)) return target;
 
-  const output = guardedLogger(logger);
+  const logger = guardedLogger(target);
   const windows = new Map<string, Window>();
   const limit =
     (level: "info" | "warn" | "error"): LogMethod =>
@@ -96,7 +101,7 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       if (window.lines < MAX_LINES && lines < MAX_SOURCE_LINES) {
         window.lines++;
         bySource.set(source, lines + 1);
-        output[level](fields, message);
+        logger[level](fields, message);
         return;
       }
       window.lastSource = source;
@@ -105,11 +110,11 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       clock.after(ends - now, () => {
         windows.delete(kind);
         const { omitted, lastSource } = full;
-        output[level]({ of: phrase, cluster, omitted, lastSource }, "log lines omitted");
+        logger[level]({ of: phrase, cluster, omitted, lastSource }, "log lines omitted");
       });
     };
   const result: Logger = {
-    debug: output.debug,
+    debug: logger.debug,
     info: limit("info"),
     warn: limit("warn"),
     error: limit("error"),

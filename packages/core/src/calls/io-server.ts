@@ -1,5 +1,6 @@
 import { Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { promiseOf } from "@isthmus/wire";
+import { logListenerFailure } from "@isthmus/wire/internal";
 import { ERROR, OK } from "../process/atoms.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 import type { SpawnOptions } from "../process/process.ts";
@@ -31,8 +32,7 @@ export type IoServerOptions = Pick<SpawnOptions, "name">;
  * `io:format`, `io:put_chars` and `io:write` goes to `sink`. Read requests get `eof`.
  */
 export function serveIo(runtime: Runtime, sink: IoSink, options: IoServerOptions = {}): LocalProcess {
-  const logFailure = (error: unknown): void =>
-    runtime.context.logger.error({ event: "io", error }, "listener failed");
+  const logFailure = (error: unknown): void => logListenerFailure(runtime.context.logger, "io", error);
   const reporting: IoSink = {
     write(text) {
       try {

@@ -1,8 +1,8 @@
 import { backoffDelay, type Clock, type Logger, type Timer } from "@isthmus/wire";
-import { catching } from "@isthmus/wire/internal";
+import { catching, guardedClock } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { Discovery, Strategy } from "../strategy.ts";
-import { checkedDiscovery, guardedClock, stopStrategy } from "../strategy-guards.ts";
+import { checkedDiscovery, stopStrategy } from "../strategy-guards.ts";
 
 export interface DiscoveryRunOptions {
   /** Name of the topology. */
