@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
+import { guardedLogger } from "@isthmus/wire/internal";
 import type { AnyModules } from "./calls/signatures.ts";
 import { Client } from "./client.ts";
 import { type ClientBalance, ClientConnections, hasCause, isNameError } from "./connections/connections.ts";
@@ -89,7 +90,6 @@ export async function connect<Modules extends object = AnyModules>(
     signal,
     profile = "elixir",
     timeoutMs = 0,
-    logger = stderrLogger,
     balance = "first",
     subscriptions = "pg",
   } = withLimits(options);
@@ -100,6 +100,7 @@ export async function connect<Modules extends object = AnyModules>(
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const source = isNodeSource(nodes) ? nodes : undefined;
+  const logger = guardedLogger(options.logger ?? stderrLogger);
   const discovered = source && new NodeFinder(source, { closing: closing.signal, logger });
   try {
     const names = isNodeSource(nodes)
