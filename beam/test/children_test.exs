@@ -36,7 +36,9 @@ defmodule Isthmus.ChildrenTest do
     Task.await(Task.async(fn -> {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end), 60_000)
     """
 
-    assert {_, 0} = System.cmd("elixir", ["-pa", Application.app_dir(:isthmus_beam, "ebin"), "-e", code])
+    # The variable would give the new node this node's name and port.
+    env = [{"ELIXIR_ERL_OPTIONS", nil}]
+    assert {_, 0} = System.cmd("elixir", ["-pa", Application.app_dir(:isthmus_beam, "ebin"), "-e", code], env: env)
   end
 
   for helper <- [Isthmus.Pool, :isthmus_pool] do
