@@ -1,7 +1,8 @@
 // Measures the cost of the strict boundary against the standard one, or with --untrusted that of an untrusted caller against strict.
 // With --checkout, it compares the standard boundary of another built checkout with ours instead.
+// With both, it compares the untrusted callers of the two checkouts.
 //
-//   node bench/boundary.mjs [--untrusted | --checkout DIR] [--only call,broadcasts] [--rounds 3] [--ms 1000]
+//   node bench/boundary.mjs [--untrusted] [--checkout DIR] [--only call,broadcasts] [--rounds 3] [--ms 1000]
 import { beam, bridge, cluster, compare, options, print, RECOMMENDED, ROWS } from "./measure.mjs";
 
 const { figures } = ROWS.callers;
@@ -23,11 +24,14 @@ const ATOMS =
 await beam("sink", "b1", "cookie_b");
 const source = await beam("source", "a1", "cookie_a");
 const other = options.checkout?.[0];
+const untrusted = { boundary: "strict", keys: { untrusted: true, atoms: ATOMS } };
 const subjects = await Promise.all(
   options.untrusted
     ? [
-        isthmus("strict", "first", { boundary: "strict" }),
-        isthmus("untrusted", "second", { boundary: "strict", keys: { untrusted: true, atoms: ATOMS } }),
+        other === undefined
+          ? isthmus("strict", "first", { boundary: "strict" })
+          : isthmus(other, "first", { ...untrusted, checkout: other }),
+        isthmus("untrusted", "second", untrusted),
       ]
     : [
         isthmus(other ?? "standard", "first", { checkout: other }),
