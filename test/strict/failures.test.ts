@@ -1,5 +1,6 @@
 // The promise: whatever another cluster sends, no function that it names runs on our nodes, and under `strict` no throw changes a
-// caller's state. If that cluster is untrusted, our nodes never even learn an atom that it has made up.
+// caller's state. If that cluster is untrusted, our nodes never even learn an atom that it has made up, and get
+// no shape that would keep them busy. Meanwhile, every call of a neighbour in that cluster succeeds.
 // `partner.exs` generates the terms, and `home.exs` uses them as an ordinary Elixir application would.
 import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
@@ -18,6 +19,26 @@ const LONG = { timeoutMs: isNightly ? 900_000 : 170_000 };
 /** The more of the generator's atoms are listed, the more of its terms arrive. */
 const ATOMS =
   "cancel, badarg, badmatch, undef, shutdown, file, line, column, module, function, cause, reason";
+const WORKER_SEEDS = Array.from({ length: isNightly ? 1000 : 80 }, (_, i) => FIRST + i);
+/** The names of the terms in `partner-worker.exs`. */
+const COSTLY = [
+  "longer integer",
+  "huge integer",
+  "deeper keys",
+  "maps in keys",
+  "large maps as keys",
+  "deeper list",
+];
+const CHEAP = ["longest integer", "deepest keys", "set of dates", "deep list"];
+const SHAPES = [...COSTLY, ...CHEAP].map((name) => `<<"${name}">>`);
+const WORKER_WAYS = ["value", "answer", "exit"];
+/** Calls until it is asked for the distinct results. */
+const NEIGHBOUR = `register(neighbour, spawn(fun() ->
+  (fun Call(Results) ->
+    Result = case rpc:call('bridge@127.0.0.1', 'Elixir.Home', run, [nil], 60000) of Pid when is_pid(Pid) -> ok; Other -> Other end,
+    receive {stop, Asker} -> Asker ! {results, lists:usort([Result | Results])} after 50 -> Call([Result | Results]) end
+  end)([])
+end))`;
 const ENTRIES = `routes:
   - { from: partner, to: home, name: Home, nodes: "home*", operations: [call, cast, info] }
   - { from: partner, to: home, function: Home.run/1, nodes: "home*", operations: [call, cast] }
@@ -26,6 +47,7 @@ const ENTRIES = `routes:
 groups:
   - { from: partner, to: home, phoenix_pubsub: App.PubSub, topics: [orders] }
   - { from: home, to: partner, phoenix_pubsub: App.PubSub, topics: [orders] }
+  - { from: home, to: partner, scope: isthmus_workers, groups: Partner.Worker }
 admin: { listen: { port: 0 } }
 `;
 
@@ -49,11 +71,13 @@ function elixirLibraries({ erl }: Otp): string {
 
 async function elixirNode(id: string, { otp }: Otp, libraries: string): Promise<Beam> {
   const beam = await clusters.beam(id, otp, ["-pa", `${libraries}/elixir/ebin`, `${libraries}/logger/ebin`]);
-  const script = fileURLToPath(new URL(`${id}.exs`, import.meta.url));
-  await beam.eval(
-    `{ok, _} = application:ensure_all_started(logger), 'Elixir.Code':eval_file(<<"${script}">>), ok`,
-    LONG,
-  );
+  for (const name of [`${id}.exs`, `${id}-worker.exs`]) {
+    const script = fileURLToPath(new URL(name, import.meta.url));
+    await beam.eval(
+      `{ok, _} = application:ensure_all_started(logger), 'Elixir.Code':eval_file(<<"${script}">>), ok`,
+      LONG,
+    );
+  }
   return beam;
 }
 
@@ -74,6 +98,15 @@ async function startBridges(sites: number, boundary: string, nodes: Record<strin
     `${await file(boundary)}trunk: { site: home, listen: { host: 127.0.0.1, port: ${port} }, ${both} }`,
   );
   await commands.run("partner.yaml", `${await file("standard")}trunk: { site: partner, ${both} }`);
+}
+
+async function expectOnlyCheapShapes(home: Beam): Promise<void> {
+  const arrived = async () => JSON.parse(await home.eval("'Elixir.Home':shapes()")).split(",");
+  await expect.poll(arrived).toContain(`${CHEAP.at(-1)} as broadcast`);
+
+  const ways = ["request", "broadcast", ...WORKER_WAYS];
+  const expected = CHEAP.flatMap((name) => ways.map((way) => `${name} as ${way}`));
+  expect.soft((await arrived()).sort()).toEqual(expected.sort());
 }
 
 eachOtp(
@@ -101,6 +134,13 @@ eachOtp(
         await home.eval("'Elixir.Home':setup(), isthmus_pubsub:start(['Elixir.Home'])");
         const guarded = boundary === "standard" ? "Tolerated" : "Canary";
         await partner.eval(`'Elixir.Partner':setup('Elixir.${guarded}'), isthmus_pubsub:start([])`);
+        const shapes = boundary === "untrusted" ? SHAPES : [];
+        const streams = [
+          ...WORKER_SEEDS,
+          ...shapes.flatMap((name) => WORKER_WAYS.map((way) => `{${name}, <<"${way}">>}`)),
+        ];
+        await partner.eval(`'Elixir.Partner.Worker':start_all(${streams.length})`);
+        await home.eval("pg:start(isthmus_workers)");
         await startBridges(sites, boundary, { home, partner });
         await expect
           .poll(() => home.eval("rpc:call('bridge@127.0.0.1', 'Elixir.Partner', run, [0])"))
@@ -108,9 +148,16 @@ eachOtp(
         await expect
           .poll(() => partner.eval("is_pid(catch gen_server:call({'Elixir.Home', 'bridge@127.0.0.1'}, 0))"))
           .toBe("true");
+        await expect
+          .poll(() => home.eval("length('Elixir.Home.Worker':members())"))
+          .toBe(`${streams.length}`);
+        const neighbour = await clusters.beam("partner", otp.otp);
+        await neighbour.eval(NEIGHBOUR);
 
+        await home.eval(`'Elixir.Home.Worker':call_all([${streams}])`, LONG);
         await home.eval(`'Elixir.Home':call_all(${SEEDS})`, LONG);
         expect(await partner.eval(`'Elixir.Partner':send_all(${SEEDS})`, LONG)).toBe("true");
+        await partner.eval(`'Elixir.Shapes':send_all([${shapes}])`, LONG);
         await home.eval("gen_server:call('Elixir.Home', 0, infinity), 'Elixir.Logger':flush()", LONG);
 
         const count = async (event: string) => Number(await home.eval(`'Elixir.Home':count(${event})`));
@@ -119,9 +166,14 @@ eachOtp(
         const learned = await home.eval("'Elixir.Home':learned()");
         if (boundary === "untrusted") expect.soft(learned).toBe("[]");
         else expect(learned).toContain("made_up");
+        if (boundary === "untrusted") await expectOnlyCheapShapes(home);
+        expect(
+          await neighbour.eval("neighbour ! {stop, self()}, receive {results, All} -> All end", LONG),
+        ).toBe("[ok]");
+
         // A bridge that denied everything would keep the promise too.
-        expect(await count("answers")).toBeGreaterThan(0);
-        expect(await count("requests")).toBeGreaterThan(0);
+        for (const event of ["answers", "requests", "values", "worker_answers", "worker_errors"])
+          expect(await count(event), event).toBeGreaterThan(0);
         expect(home.output).toContain("terminating");
       },
     );

@@ -34,6 +34,7 @@ defmodule Home do
 
   def report(event), do: :ets.update_counter(Home, event, 1, {event, 0})
   def count(event), do: :ets.update_counter(Home, event, 0, {event, 0})
+  def shapes, do: Home |> :ets.match({{:shape, :"$1"}, :_}) |> Enum.join(",") |> String.to_charlist()
   def ran, do: :ets.match(Home, {{:ran, :"$1", :"$2"}, :_})
 
   @doc "The partner's made-up atoms that this node knows."
@@ -50,6 +51,7 @@ defmodule Home do
 
   @doc "The exported function. A request to cancel stops a server or a Task with the given reason."
   def run({:cancel, reason}), do: use_result(report(:requests), fn -> {:error, reason} end)
+  def run({"shape", label, _term}), do: report({:shape, label})
   def run(_other), do: Process.whereis(Home)
 
   defp serve do
@@ -81,12 +83,13 @@ defmodule Home do
     :error, {:exception, reason, stack} -> :erlang.raise(:error, reason, stack)
   end
 
-  defp use_result(n, call) when rem(n, 2) == 0 do
+  @doc "Makes the call in a Task or a server, which stops with the reason of an error."
+  def use_result(n, call) when rem(n, 2) == 0 do
     {:ok, task} = Task.start(fn -> with {:error, reason} <- call.(), do: exit(reason) end)
     await(task)
   end
 
-  defp use_result(_n, call) do
+  def use_result(_n, call) do
     {:ok, server} = GenServer.start(Home.Server, :own)
     spawn(fn -> :gen_server.send_request(server, {:use, call}) && GenServer.stop(server) end)
     await(server)
