@@ -11,8 +11,8 @@ import type { NodeWatcher } from "../health/node-watcher.ts";
 import { PRECISE, poolGroup, readState } from "./list-terms.ts";
 import { hiddenNodes, membersOf } from "./node-questions.ts";
 
-/** A seat that this bridge has just won. */
-export interface WonSeat {
+/** What identifies a seat on a node. */
+export interface SeatIdentity {
   readonly pool: string;
   readonly name: Atom;
   /** Our scope that announces the seat's groups. */
@@ -25,7 +25,7 @@ export interface WonSeat {
  */
 export async function previousHolder(
   node: NodeWatcher,
-  seat: WonSeat,
+  seat: SeatIdentity,
   handedOverBy: Pid | undefined,
 ): Promise<Pid | undefined> {
   const [marks, hidden, states = [], bridgeProcesses = []] = await Promise.all([
@@ -48,7 +48,8 @@ export async function previousHolder(
   return candidates.find(isOnOtherBridge);
 }
 
-async function marksOn(node: NodeWatcher, { name, scope }: WonSeat): Promise<Pid[]> {
+/** All members of the group that is named like the seat, whoever has put them there. */
+export async function marksOn(node: NodeWatcher, { name, scope }: SeatIdentity): Promise<Pid[]> {
   // The last announcement of the previous holder may still be in the mailbox of the node's scope.
   await scope.catchUp(node.connection.peer);
   return (await membersOf(node, name, atom(scope.scope))) ?? [];
