@@ -1,4 +1,4 @@
-import { dialledNodes } from "../connections/dialled-nodes.ts";
+import { dialledNodes } from "../plan/dialled-nodes.ts";
 import { isRemote } from "../plan/options.ts";
 import type { AnyCheckedOptions, Warn } from "../plan/problems.ts";
 
