@@ -13,7 +13,7 @@ const PLAIN_MODULES: ReadonlySet<string> = new Set(
 );
 
 /** `shippedWith` takes these for modules by their first letters. In data, they are words such as `USD` or `ssl_mode`. */
-const ORDINARY_WORD = /^(?:[A-Z]|d?tls$|(?:ssl|d?tls|ssh|ftp|inet6?|diameter)_)/;
+const ORDINARY_WORD = /^(?:[A-Z]|(?:tls|ssl_mode|tls_version|ssh_key)$)/;
 
 /** Whether an atom names a module of OTP, but may be listed all the same. */
 export function isPlainModule(name: string): boolean {

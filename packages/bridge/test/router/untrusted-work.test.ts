@@ -109,7 +109,7 @@ describe("the log", () => {
 
   it("advises ordinary atoms, and none that could name code", async () => {
     const risky =
-      "error_info, '__struct__', 'Elixir.USD', erlang, os, rpc, erl_eval, code, file, timer, elixir";
+      "error_info, '__struct__', 'Elixir.USD', erlang, os, rpc, erl_eval, code, file, timer, elixir, diameter_lib";
     expect(await reasonFor(parseTerm(`['USD', zip, ${risky}, tags, ssl_mode]`))).toContain(
       'atoms: [":USD", zip, tags, ssl_mode]. OTP also has modules named zip, tags, so',
     );
