@@ -10,6 +10,7 @@ import { eachOtp } from "../support/peers.ts";
 const FIRST_SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const SOON = { timeout: 60_000, interval: 50 };
 const BRIDGE = ':"in_shop@127.0.0.1"';
+const LABELS = '{from="shop",to="billing",name="Billing.Api.*"}';
 const REPORT = /raised an exception/g;
 
 const route = (name: string) =>
@@ -116,6 +117,7 @@ ${route("Billing.Api.*")}${more}
 
         await call("leave", ":closed", how);
         await call("echo", "{:badrpc, {:EXIT, {:forged, []}}}", how);
+        await call("echo", '{:"$badrpc", {:EXIT, {:forged, []}}}', how);
       }
 
       // The node reports a cast's crash by itself.
@@ -150,14 +152,20 @@ ${route("Billing.Api.*")}${more}
       await resume("slow");
       await logged("merchant too late");
 
+      const large = '[:large, :charge, [String.duplicate("a", 100_000)]]';
+      await elixir(shop, `:erpc.call(${BRIDGE}, Billing.Api, :later, ${large}, 200)`);
+      await expect.poll(() => bridge.metric(`isthmus_calls_abandoned_total${LABELS}`), SOON).toBe(2);
+      await call("hello");
+      await resume("large");
+      await logged(/\{:too_large_to_report, RuntimeError\}\n.*Billing.Api.charge\/1/);
+
       logStart = billing.output.length;
       await elixir(
         shop,
         `requests = for n <- 1..300, do: :erpc.send_request(${BRIDGE}, Billing.Api, :charge, [n])
         for request <- requests, do: (try do :erpc.receive_response(request) rescue _ -> :ok end)`,
       );
-      const labels = '{from="shop",to="billing",name="Billing.Api.*"}';
-      const omitted = (await bridge.metric(`isthmus_failure_reports_omitted_total${labels}`))!;
+      const omitted = (await bridge.metric(`isthmus_failure_reports_omitted_total${LABELS}`))!;
       expect(omitted).toBeGreaterThan(0);
       await expect.poll(() => log().match(REPORT)?.length, SOON).toBe(300 - omitted);
     });

@@ -4,7 +4,7 @@ import { atom, encode, parseTerm } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { reportOf } from "../../src/router/functions/failure-report.ts";
-import { isCaughtByRex } from "../../src/router/functions/read-crash.ts";
+import { hasRexTag, isCaughtByRex, readKind } from "../../src/router/functions/read-crash.ts";
 import { ReportRate } from "../../src/traffic/report-rate.ts";
 import { Traffic } from "../../src/traffic/traffic.ts";
 
@@ -59,6 +59,24 @@ it.each([
 it("does not take a returned badrpc for a failure", () => {
   expect(isCaughtByRex(signalOf("{tag, {'$badrpc', {'EXIT', a}}}"))).toBe(true);
   expect(isCaughtByRex(signalOf("{tag, {badrpc, {'EXIT', a}}}"))).toBe(false);
+});
+
+it("recognizes the answer to a C node", () => {
+  expect(["{rex, 1}", "{tag, 1}", "{[1], 1}"].map((text) => hasRexTag(signalOf(text)))).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});
+
+it.each([
+  ["error", "{badmatch, 1}", "badmatch"],
+  ["error", "#{'A' => 1, '__struct__' => 'Elixir.KeyError'}", "Elixir.KeyError"],
+  ["error", "#{1 => 2}", "error"],
+  ["exit", "{{timeout, 1}, 2}", "timeout"],
+  ["throw", "secret", "nocatch"],
+])("reads the kind of the %s %s", (way, reason, kind) => {
+  expect(readKind(signalOf(`{tag, ${way}, ${reason}}`), atom(way))).toBe(atom(kind));
 });
 
 it("reports 20 failures of a route at once and then five a second, and counts the rest", () => {

@@ -10,6 +10,7 @@ import { OWN_BADRPC, type Reduced } from "../../policy/answers.ts";
 import { TAG } from "../../policy/canonical-term.ts";
 import { unlessMalformed } from "../../tracing/call-signals.ts";
 import { OWN_TERMS } from "../own/own-terms.ts";
+import { readTuple } from "../read-tuple.ts";
 import { listLength } from "./peek-call.ts";
 
 /** The last two arguments of `erlang:raise(error, Reason, Stack)`. */
@@ -20,7 +21,7 @@ export interface Crash {
 
 const [ERROR, THROW, EXIT] = [atom("error"), atom("throw"), atom("exit")];
 const [FILE, LINE, ERROR_INFO, MODULE] = [atom("file"), atom("line"), atom("error_info"), atom("module")];
-const NOCATCH = atom("nocatch");
+const [NOCATCH, REX, STRUCT] = [atom("nocatch"), atom("rex"), atom("__struct__")];
 const TOO_LARGE = atom("too_large_to_report");
 /** OTP's modules that explain which argument of a built-in function was wrong. They do nothing else. */
 const EXPLAINERS: ReadonlySet<Term | undefined> = new Set(
@@ -31,12 +32,50 @@ const MAX_ARITY = 255;
 const MAX_FILE_LENGTH = 255;
 const MAX_LOCATION_BYTES = 1024;
 const LIST_HEADER_BYTES = 5;
+const MAP_HEADER_BYTES = 5;
+const MAX_KIND_DEPTH = 8;
+/** `__struct__` can be any of an exception's keys. */
+const MAX_FIELDS = 32;
 /** Skipping this many terms takes a few milliseconds. The stack behind a larger value is left out. */
 const MAX_SKIPPED_TERMS = 2 ** 20;
 
 /** Whether a reply is a failure that our stand-in for `rex` has caught, and not a value that looks like one. */
 export function isCaughtByRex(signal: Signal): boolean {
   return unlessMalformed(() => enterReply(readerOf(signal, OWN_TERMS))) === OWN_BADRPC;
+}
+
+/** Whether a reply is `{rex, _}`, which is how a caller without a monitor, such as a C node, is answered. */
+export function hasRexTag(signal: Signal): boolean {
+  return readTuple(signal, OWN_TERMS, (reader) => reader.atom()) === REX;
+}
+
+/** The exception's module, or the atom with which the reason starts, for a failure that is too large to copy. */
+export function readKind(signal: Signal, way: Atom): Atom {
+  if (way === THROW) return NOCATCH;
+
+  const kind = unlessMalformed(() => {
+    const reader = readerOf(signal, OWN_TERMS);
+    goToReason(reader, signal, way);
+    if (reader.bytes[reader.offset] === TAG.MAP) return readStructName(reader);
+
+    for (let depth = 0; depth < MAX_KIND_DEPTH && reader.bytes[reader.offset] === TAG.TUPLE; depth++)
+      reader.tupleHeader();
+    return reader.atom();
+  });
+  return kind ?? ERROR;
+}
+
+function readStructName(reader: TermReader): Atom | undefined {
+  if (reader.offset + MAP_HEADER_BYTES > reader.end) return undefined;
+  const size = reader.bytes.readUInt32BE(reader.offset + 1);
+  reader.offset += MAP_HEADER_BYTES;
+
+  for (let left = Math.min(size, MAX_FIELDS); left > 0; left--) {
+    const key = reader.atom();
+    if (key === STRUCT) return reader.atom();
+    reader.skip();
+  }
+  return undefined;
 }
 
 /** The failure with all its values, or undefined if it exceeds the limits of the reader. */
