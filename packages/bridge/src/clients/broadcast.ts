@@ -18,7 +18,7 @@ export function forwardBroadcast(
   answer: (result: BroadcastResult, names?: readonly string[]) => void,
 ): void {
   const listingTopic = entries.filter(
-    ({ from, to, pubSub }) => !from.direction(to).broadcasts.staysHome({ pubSub }, signal),
+    ({ from, to, pubSub }) => !from.direction(to).broadcasts.isFilteredByTopic({ pubSub }, signal),
   );
   const targets = listingTopic.flatMap(({ from, to, pubSub, share }) => {
     const fanOut = share.fanOuts(pubSub).find(({ group }) => group === workerGroup(pubSub));
