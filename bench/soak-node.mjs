@@ -21,10 +21,28 @@ export class SoakNode {
   async start() {
     rmSync(this.socket, { force: true });
     const args = [
-      ...["-noinput", "-name", this.name, "-setcookie", this.cookie, "-start_epmd", "false"],
-      ...["-kernel", "inet_dist_use_interface", "{127,0,0,1}", "net_ticktime", String(TICK_SECONDS)],
-      ...["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"],
-      ...["-pa", join(this.folder, this.cluster), "-s", "isthmus_checker"],
+      "-noinput",
+      "-name",
+      this.name,
+      "-setcookie",
+      this.cookie,
+      "-start_epmd",
+      "false",
+      "-kernel",
+      "inet_dist_use_interface",
+      "{127,0,0,1}",
+      "net_ticktime",
+      String(TICK_SECONDS),
+      "+sbwt",
+      "none",
+      "+sbwtdcpu",
+      "none",
+      "+sbwtdio",
+      "none",
+      "-pa",
+      join(this.folder, this.cluster),
+      "-s",
+      "isthmus_checker",
     ];
     const env = {
       ...process.env,

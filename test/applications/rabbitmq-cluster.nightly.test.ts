@@ -22,8 +22,11 @@ describeRabbit("RabbitMQ in two clusters that are one", () => {
       rabbits.push(await startRabbit({ sbin: findRabbit()!, node, cookie, epmdPort: epmd.port }));
     }
     const cluster = (node: string, { port }: Epmd) => ({
-      ...{ node: "bridge@127.0.0.1", cookie: `cookie_of_${node}`, listen: { host: "127.0.0.1" } },
-      ...{ epmd: { host: "127.0.0.1", port }, hosts: [node] },
+      node: "bridge@127.0.0.1",
+      cookie: `cookie_of_${node}`,
+      listen: { host: "127.0.0.1" },
+      epmd: { host: "127.0.0.1", port },
+      hosts: [node],
     });
     options = {
       clusters: { a: cluster(A, epmds[0]!), b: cluster(B, epmds[1]!) },

@@ -59,7 +59,12 @@ export async function startProduction({ web1, web2 }: Machines, names: "long" | 
   await releases[0]!.rpc(`Node.connect(:"${nodes[1]}")`);
 
   const line = (machine: Machine, args: readonly string[]): string[] => [
-    ...[process.execPath, command, "attach", URL, "--ca", machine.file("ca.pem", ca)],
+    process.execPath,
+    command,
+    "attach",
+    URL,
+    "--ca",
+    machine.file("ca.pem", ca),
     ...args,
   ];
   const envOf = (machine: Machine, person: keyof typeof SECRETS): Env => ({

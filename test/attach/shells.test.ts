@@ -114,8 +114,13 @@ describeNetwork("remote shells", () => {
             const opener = await prod.attach(laptop, "alice");
             await prints(opener, "Press Ctrl+C");
             const late = await web2.start("elixir", [
-              ...["--name", "late@10.0.0.12", "--cookie", prod.cookie, "--no-halt"],
-              ...["-e", 'true = Node.connect(:"shop@10.0.0.11"); true = Node.connect(:"bridge@10.0.0.11")'],
+              "--name",
+              "late@10.0.0.12",
+              "--cookie",
+              prod.cookie,
+              "--no-halt",
+              "-e",
+              'true = Node.connect(:"shop@10.0.0.11"); true = Node.connect(:"bridge@10.0.0.11")',
             ]);
             await prints(opener, "# late-10-0-0-12@127.0.0.1 is late@10.0.0.12");
             await shell.type(

@@ -8,12 +8,17 @@ import { BRIDGE, ORDERS, TOOLS, until } from "./arena.ts";
 
 /** All use `orders` of `b`, as `orders`; `a` and `c` have each other's. */
 const route = (from: string, to: string, as = "orders") => ({
-  ...{ from, to, name: "orders", as },
+  from,
+  to,
+  name: "orders",
+  as,
   nodes: [`${to}1@127.0.0.1`],
 });
 const WITHOUT_C_TO_B = [
-  ...[route("a", "b"), route("b", "a")],
-  ...[route("c", "a", "orders_of_a"), route("a", "c", "orders_of_c")],
+  route("a", "b"),
+  route("b", "a"),
+  route("c", "a", "orders_of_a"),
+  route("a", "c", "orders_of_c"),
 ];
 
 describe.each<[string, BridgeOptions["pairs"]]>([
@@ -39,8 +44,11 @@ describe.each<[string, BridgeOptions["pairs"]]>([
         await beam.eval("isthmus_probe:orders(orders)");
       }
       clusters[id] = {
-        ...{ node: "bridge@127.0.0.1", cookie, listen: { host: "127.0.0.1" } },
-        ...{ epmd: { host: "127.0.0.1", port: epmd.port }, hosts: names.map((name) => `${name}@127.0.0.1`) },
+        node: "bridge@127.0.0.1",
+        cookie,
+        listen: { host: "127.0.0.1" },
+        epmd: { host: "127.0.0.1", port: epmd.port },
+        hosts: names.map((name) => `${name}@127.0.0.1`),
       };
     };
     await Promise.all([start("a", ["a1", "a2"]), start("b", ["b1"]), start("c", ["c1"])]);

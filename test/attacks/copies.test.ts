@@ -6,7 +6,11 @@ import { type Arena, startArena, until } from "./arena.ts";
 /** A native record of OTP 29, which is a tuple for older releases. */
 const record = (name: string, ...values: Buffer[]): Buffer =>
   Buffer.concat([
-    ...[Buffer.of(67), u32(values.length), Buffer.of(0), atom("m"), atom(name)],
+    Buffer.of(67),
+    u32(values.length),
+    Buffer.of(0),
+    atom("m"),
+    atom(name),
     ...values.map((_, i) => atom(`f${i}`)),
     ...values,
   ]);

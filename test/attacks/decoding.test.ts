@@ -27,17 +27,15 @@ const nested = (depth: number, open: Buffer, inner: Buffer, close = raw()): Buff
 /** A fun of `erl_eval` or another module. */
 function fun(creator: Buffer, free: readonly Buffer[], arity = 0): Buffer {
   const rest = join(
-    ...[
-      raw(arity),
-      Buffer.alloc(16),
-      u32(1),
-      u32(free.length),
-      atom("lists"),
-      int(1),
-      int(1),
-      creator,
-      ...free,
-    ],
+    raw(arity),
+    Buffer.alloc(16),
+    u32(1),
+    u32(free.length),
+    atom("lists"),
+    int(1),
+    int(1),
+    creator,
+    ...free,
   );
   return join(raw(112), u32(rest.length + 4), rest);
 }

@@ -37,7 +37,10 @@ afterAll(async () => {
 it("names of groups that a node could not read, or that have pids, stay in their cluster", async () => {
   const { port } = bridge.status().clusters[1]!;
   const peer = await connectRaw({
-    ...{ port: port!, name: "namer@127.0.0.1", peer: BRIDGE.slice(1, -1), cookie: "cookie_of_b" },
+    port: port!,
+    name: "namer@127.0.0.1",
+    peer: BRIDGE.slice(1, -1),
+    cookie: "cookie_of_b",
   });
   const me = peer.pid(1);
   const scope = tuple(int(6), me, atom(""), atom("pg"));
@@ -101,7 +104,10 @@ it("a node that asks for all members again and again holds up no one", async () 
   await until(() => members() === 5001, "all are announced");
   const { port } = bridge.status().clusters[0]!;
   const peer = await connectRaw({
-    ...{ port: port!, name: "curious@127.0.0.1", peer: BRIDGE.slice(1, -1), cookie: "cookie_of_a" },
+    port: port!,
+    name: "curious@127.0.0.1",
+    peer: BRIDGE.slice(1, -1),
+    cookie: "cookie_of_a",
   });
   const scope = tuple(int(6), peer.pid(1), atom(""), atom("pg"));
   for (let i = 0; i < 2000; i++) peer.send(scope, tuple(atom("discover"), peer.pid(i % 7)));

@@ -144,7 +144,9 @@ describe("the administration", () => {
   it("answers those who ask it by its address, not web pages that found a name for it", async () => {
     const ignore = (): void => undefined;
     const admin = await startAdmin({
-      ...{ host: "127.0.0.1", port: 0, logger: { debug: ignore, info: ignore, warn: ignore, error: ignore } },
+      host: "127.0.0.1",
+      port: 0,
+      logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
       status: () => ({ secret: "of the bridge" }) as never,
       readiness: () => ({ ready: true }) as never,
     });

@@ -188,8 +188,11 @@ describe.skipIf(kubernetesMissing)("in Kubernetes", () => {
 
     async function startNameServer(host: NetworkHost): Promise<void> {
       const records = [
-        ...["@ 5 SOA ns. admin. 1 3600 600 86400 2", "@ 5 NS ns", `ns 5 A ${nodes}`],
-        ...[`shop-nodes.shop.svc 5 A ${nodes}`, `billing-nodes.billing.svc 5 A ${nodes}`],
+        "@ 5 SOA ns. admin. 1 3600 600 86400 2",
+        "@ 5 NS ns",
+        `ns 5 A ${nodes}`,
+        `shop-nodes.shop.svc 5 A ${nodes}`,
+        `billing-nodes.billing.svc 5 A ${nodes}`,
         ...[2, 3].map((last) => `shop-nodes.shop.svc 5 A 10.77.0.1${last}`),
       ];
       writeFileSync(join(folder, "zone"), `$ORIGIN cluster.local.\n${records.join("\n")}\n`);
@@ -266,13 +269,12 @@ zone:
       const script = 'mount --bind "$1" /run && shift && exec "$@"';
       const program = [process.execPath, command, ...args, "--log-format", "json"];
       return host.start(overlay, "sh", ["-c", script, "sh", join(at, "account"), ...program], {
-        ...{
-          HOSTNAME: `isthmus-${pods.indexOf(host)}`,
-          RELEASE_NODE: `shop@${host.address}`,
-          RELEASE_COOKIE: COOKIES.shop,
-          NODE_EXTRA_CA_CERTS: join(at, "authority"),
-        },
-        ...{ KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: "6443" },
+        HOSTNAME: `isthmus-${pods.indexOf(host)}`,
+        RELEASE_NODE: `shop@${host.address}`,
+        RELEASE_COOKIE: COOKIES.shop,
+        NODE_EXTRA_CA_CERTS: join(at, "authority"),
+        KUBERNETES_SERVICE_HOST: "127.0.0.1",
+        KUBERNETES_SERVICE_PORT: "6443",
       });
     }
 

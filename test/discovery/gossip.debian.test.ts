@@ -39,8 +39,17 @@ function beam(
   { secret = "none", mode = "multicast", address = GROUP, args = [] as readonly string[] } = {},
 ): Promise<OwnedProcess> {
   return host.start("a gossiping BEAM", erl, [
-    ...["-noinput", "-pa", ebin, ...args],
-    ...["-run", "isthmus_gossip", "main", `app@${host.address}`, mode, address, secret],
+    "-noinput",
+    "-pa",
+    ebin,
+    ...args,
+    "-run",
+    "isthmus_gossip",
+    "main",
+    `app@${host.address}`,
+    mode,
+    address,
+    secret,
   ]);
 }
 

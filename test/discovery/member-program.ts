@@ -25,7 +25,10 @@ if (cookie === undefined) {
   const connected = (): string[] => node.nodes().map((peer) => peer.node);
   node.onNodeEvent(() => print({ connected: connected().sort() }));
   startTopology({
-    ...{ name: "members", strategy, node, backoff: { firstMs: 100, maxMs: 500 } },
+    name: "members",
+    strategy,
+    node,
+    backoff: { firstMs: 100, maxMs: 500 },
     // the output is one JSON object a line
     logger: silentLogger,
   });

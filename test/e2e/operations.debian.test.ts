@@ -32,7 +32,8 @@ function startShop(): Promise<Beam> {
 
 function startBilling(): Promise<Beam> {
   return startBeam({
-    ...{ name: "billing1@127.0.0.1", cookie: "billing_biscuit" },
+    name: "billing1@127.0.0.1",
+    cookie: "billing_biscuit",
     epmdPort: epmds[1]!.port,
     otp: 27,
   });

@@ -145,7 +145,8 @@ describe("terms that a release cannot decode", () => {
   it("records arrive as tuples where a rule says so", async () => {
     const rule = { action: "allow", records: true } as const;
     clusters = await startTwoClusters({
-      ...{ otpA: 29, otpB: 27 },
+      otpA: 29,
+      otpB: 27,
       bridge: {
         policy: [
           { ...rule, names: ["orders"] },

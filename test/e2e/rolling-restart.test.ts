@@ -20,7 +20,11 @@ async function startBilling({ epmd }: RealCluster, name: string): Promise<Beam> 
 }
 
 const route = (balance: Balance) => ({
-  ...{ from: "shop", to: "billing", name: "orders", nodes: NODES, balance },
+  from: "shop",
+  to: "billing",
+  name: "orders",
+  nodes: NODES,
+  balance,
 });
 
 /** One bridge between a shop and the first node of billing. */

@@ -102,12 +102,18 @@ describe("a cluster over TLS", () => {
     const others = await Promise.all([startEpmd(), startEpmd()]);
     const [a, b] = await Promise.all([
       startBeam({
-        ...{ name: "shop1@127.0.0.1", cookie: "shop_biscuit", otp: 27 as const },
-        ...{ epmdPort: others[0]!.port, args: certificates.erl },
+        name: "shop1@127.0.0.1",
+        cookie: "shop_biscuit",
+        otp: 27 as const,
+        epmdPort: others[0]!.port,
+        args: certificates.erl,
       }),
       startBeam({
-        ...{ name: "billing1@127.0.0.1", cookie: "billing_biscuit", otp: 29 as const },
-        ...{ epmdPort: others[1]!.port, args: strangers.erl },
+        name: "billing1@127.0.0.1",
+        cookie: "billing_biscuit",
+        otp: 29 as const,
+        epmdPort: others[1]!.port,
+        args: strangers.erl,
       }),
     ]);
     try {

@@ -31,7 +31,11 @@ describe.each(isNightly ? (["bridge", "trunk"] as const) : (["bridge"] as const)
     if (scene !== undefined) return;
     const { erl, ebin } = requireOtp();
     scene = await Scene.start({
-      ...{ way, erl, ebin, count: 100_000, env: { ...ENVIRONMENT, HOME } },
+      way,
+      erl,
+      ebin,
+      count: 100_000,
+      env: { ...ENVIRONMENT, HOME },
       execArgv: ["--conditions=@isthmus/source", "--import", LOADER],
       modules: { bridge: "@isthmus/bridge", trunk: "@isthmus/trunk" },
     });

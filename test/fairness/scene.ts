@@ -110,10 +110,8 @@ async function start(options: SceneOptions, stops: (() => Promise<unknown>)[]): 
   const args = ["-noshell", "-name", TARGET, "-setcookie", "billing", "-start_epmd", "false", "-pa", ebin];
   const loopback = ["-kernel", "inet_dist_use_interface", "{127,0,0,1}"];
   const target = spawn(erl, [...wake, ...args, ...loopback, "-s", "isthmus_fairness"], {
-    ...{
-      stdio: ["pipe", "pipe", "inherit"],
-      env: { ...options.env, ERL_EPMD_PORT: String(billing.port), ERL_CRASH_DUMP_SECONDS: "0" },
-    },
+    stdio: ["pipe", "pipe", "inherit"],
+    env: { ...options.env, ERL_EPMD_PORT: String(billing.port), ERL_CRASH_DUMP_SECONDS: "0" },
   });
   stops.push(() => end(target, () => target.kill("SIGKILL")));
   await once(target.stdout!, "data");

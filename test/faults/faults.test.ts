@@ -12,8 +12,10 @@ import {
 import { ONE_BRIDGE } from "./two-sides.ts";
 
 const all: readonly Fault[] = [
-  ...[...Object.values(SHORT_FAULTS), shortlyPausedBridge()],
-  ...[...Object.values(NODE_FAULTS), ...Object.values(BRIDGE_FAULTS)],
+  ...Object.values(SHORT_FAULTS),
+  shortlyPausedBridge(),
+  ...Object.values(NODE_FAULTS),
+  ...Object.values(BRIDGE_FAULTS),
 ];
 
 describeFaults("a bridge under load", ONE_BRIDGE, [

@@ -23,10 +23,13 @@ export function mirroring(
         `  - { ${between(otherSide(cluster))}, name: checker, as: ${name}, node: ${node} }`,
     );
   return [
-    ...["clusters:", ...SIDES.flatMap((side) => ownCluster(side, members, address))],
+    "clusters:",
+    ...SIDES.flatMap((side) => ownCluster(side, members, address)),
     ...(routes.length === 0 ? [] : ["routes:", ...routes]),
-    ...["mirrors:", ...shown.map((side) => `  - { ${between(side)} }`)],
-    ...["policy:", ...shown.map((side) => `  - { action: allow, ${between(side)}, names: checker }`)],
+    "mirrors:",
+    ...shown.map((side) => `  - { ${between(side)} }`),
+    "policy:",
+    ...shown.map((side) => `  - { action: allow, ${between(side)}, names: checker }`),
     ...ENDING,
   ];
 }

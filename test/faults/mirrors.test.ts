@@ -6,8 +6,11 @@ import { MIRROR_FAULTS } from "./mirror-faults.ts";
 import { MIRRORED, MIRRORED_ONE_WAY } from "./mirrored.ts";
 
 const all: readonly Fault[] = [
-  ...[...Object.values(SHORT_FAULTS), shortlyPausedBridge()],
-  ...[...Object.values(NODE_FAULTS), ...Object.values(BRIDGE_FAULTS), ...Object.values(MIRROR_FAULTS)],
+  ...Object.values(SHORT_FAULTS),
+  shortlyPausedBridge(),
+  ...Object.values(NODE_FAULTS),
+  ...Object.values(BRIDGE_FAULTS),
+  ...Object.values(MIRROR_FAULTS),
 ];
 const { cutA, cutB, replacedBridge } = BRIDGE_FAULTS;
 const some: readonly Fault[] = [...Object.values(NODE_FAULTS), cutA, cutB, replacedBridge];

@@ -11,8 +11,11 @@ describeFaults("two sites under load", TWO_SITES, [
   [
     ...([25, 27] as const),
     [
-      ...[...Object.values(SHORT_FAULTS), ...Object.values(SHORT_SITE_FAULTS)],
-      ...[...Object.values(SITE_FAULTS), killedA, pausedB],
+      ...Object.values(SHORT_FAULTS),
+      ...Object.values(SHORT_SITE_FAULTS),
+      ...Object.values(SITE_FAULTS),
+      killedA,
+      pausedB,
     ],
   ],
 ]);

@@ -27,16 +27,21 @@ async function started<T extends Program>(program: T): Promise<T> {
 function node(host: NetworkHost, name: string, cluster: string): Promise<Program> {
   const { erl, ebin } = requireOtp();
   const args = [
-    ...[
-      "-noinput",
-      "-name",
-      `${name}@${host.address}`,
-      "-setcookie",
-      `cookie-of-${cluster}`,
-      "+sbwt",
-      "none",
-    ],
-    ...["-start_epmd", "false", "-pa", ebin, "-s", "isthmus_line", name, `bridge@${host.address}`],
+    "-noinput",
+    "-name",
+    `${name}@${host.address}`,
+    "-setcookie",
+    `cookie-of-${cluster}`,
+    "+sbwt",
+    "none",
+    "-start_epmd",
+    "false",
+    "-pa",
+    ebin,
+    "-s",
+    "isthmus_line",
+    name,
+    `bridge@${host.address}`,
   ];
   return started(new Program({ title: name, host, command: erl, args, up: "started" }));
 }

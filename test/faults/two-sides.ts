@@ -11,8 +11,11 @@ export const ONE_BRIDGE: Arrangement = {
         `  - { from: ${otherSide(cluster)}, to: ${cluster}, name: checker, as: ${name}, node: ${node} }`,
     );
     const configuration = [
-      ...["clusters:", ...ownCluster("a", members, address), ...ownCluster("b", members, address)],
-      ...["routes:", ...routes],
+      "clusters:",
+      ...ownCluster("a", members, address),
+      ...ownCluster("b", members, address),
+      "routes:",
+      ...routes,
       ...GROUPS,
       ...ENDING,
     ];

@@ -24,10 +24,15 @@ function siteOf(side: Side, members: readonly Member[], address: string, trunk: 
       : `  - { from: ${side}, to: ${far}, name: ${name} }`,
   );
   return [
-    ...["clusters:", ...ownCluster(side, members, address), `  ${far}: { site: site_${far} }`],
-    ...["routes:", ...routes],
+    "clusters:",
+    ...ownCluster(side, members, address),
+    `  ${far}: { site: site_${far} }`,
+    "routes:",
+    ...routes,
     ...GROUPS,
-    ...["trunk:", `  site: site_${side}`, ...trunk],
+    "trunk:",
+    `  site: site_${side}`,
+    ...trunk,
     ...ENDING,
   ];
 }
@@ -64,7 +69,7 @@ export const TWO_SITES: Arrangement = {
         "  sites:",
         `    site_b: { connect: "ws://${address}:${TRUNK_PORT}/trunk", proxy: false, ${known} }`,
       ],
-      b: [`  listen: { host: ${address}, port: ${TRUNK_PORT} }`, ...["  sites:", `    site_a: { ${known} }`]],
+      b: [`  listen: { host: ${address}, port: ${TRUNK_PORT} }`, "  sites:", `    site_a: { ${known} }`],
     });
   },
 };
@@ -88,8 +93,14 @@ export const TWO_SITES_OVER_NATS: Arrangement = {
           host,
           command: requireNats(),
           args: [
-            ...["-a", host.address, "-p", String(TRUNK_PORT)],
-            ...["--user", "isthmus", "--pass", "of these tests"],
+            "-a",
+            host.address,
+            "-p",
+            String(TRUNK_PORT),
+            "--user",
+            "isthmus",
+            "--pass",
+            "of these tests",
           ],
           up: "Server is ready",
         }),

@@ -46,10 +46,25 @@ export class Member {
   async startBeam(): Promise<void> {
     const args = [
       "-noinput",
-      ...["-name", this.node, "-setcookie", COOKIE, "-start_epmd", "false"],
-      ...["-kernel", "net_ticktime", String(this.#tickTime), "net_setuptime", "2"],
-      ...["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"],
-      ...["-eval", OBSERVER],
+      "-name",
+      this.node,
+      "-setcookie",
+      COOKIE,
+      "-start_epmd",
+      "false",
+      "-kernel",
+      "net_ticktime",
+      String(this.#tickTime),
+      "net_setuptime",
+      "2",
+      "+sbwt",
+      "none",
+      "+sbwtdcpu",
+      "none",
+      "+sbwtdio",
+      "none",
+      "-eval",
+      OBSERVER,
     ];
     this.#beam = await this.host.start(this.node, requireOtp(this.#otp).erl, args, { HOME: this.#folder });
     await until(() => this.#seen() !== undefined, `${this.node} is up`);

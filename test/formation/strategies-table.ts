@@ -323,7 +323,10 @@ async function ec2({ relay }: Services): Promise<Source> {
     async enter(peer) {
       const { Instances } = await client.send(
         new RunInstancesCommand({
-          ...{ ImageId: "ami-12c6146b", MinCount: 1, MaxCount: 1, SubnetId: Subnet!.SubnetId! },
+          ImageId: "ami-12c6146b",
+          MinCount: 1,
+          MaxCount: 1,
+          SubnetId: Subnet!.SubnetId!,
           PrivateIpAddress: peer.host.address,
           TagSpecifications: [{ ResourceType: "instance", Tags: [{ Key: EC2.tag, Value: EC2.value }] }],
         }),
@@ -349,7 +352,11 @@ async function consul({ relay }: Services): Promise<Source> {
   );
   return {
     config: () => ({
-      ...{ base_url: `http://${at("consul")}`, access_token, service: "app", passing: true, ...basename },
+      base_url: `http://${at("consul")}`,
+      access_token,
+      service: "app",
+      passing: true,
+      ...basename,
       register: true,
     }),
     close: () => agent.stop(),
@@ -362,8 +369,12 @@ async function postgres({ relay }: Services): Promise<Source> {
   const { user: username, password, database } = server;
   return {
     config: () => ({
-      ...{ hostname: SERVICES, username, password, database },
-      ...{ heartbeat_interval: 300, payload: "heartbeat" },
+      hostname: SERVICES,
+      username,
+      password,
+      database,
+      heartbeat_interval: 300,
+      payload: "heartbeat",
     }),
     close: () => server.remove(),
   };

@@ -45,7 +45,10 @@ export async function startClusters(options: {
       stops.push(() => epmd.stop());
       const name = `${side}1@127.0.0.1`;
       const beam = await startBeam({
-        ...{ name, cookie: cookie(side), epmdPort: epmd.port, otp: releases[side] },
+        name,
+        cookie: cookie(side),
+        epmdPort: epmd.port,
+        otp: releases[side],
         // what cannot be decoded is logged with all its bytes
         args: ["-kernel", "logger_level", "critical"],
       });
@@ -85,7 +88,12 @@ export async function startClusters(options: {
     for (const { beam } of [a, b]) await beam.eval(`isthmus_judge:bystander('${BRIDGE}')`);
     const beams = { a: a.beam, b: b.beam };
     return {
-      ...{ beams, releases, allowed, log, cookie, stop },
+      beams,
+      releases,
+      allowed,
+      log,
+      cookie,
+      stop,
       port: (side) => bridge.status().clusters.find(({ id }) => id === side)!.port!,
       async problems() {
         const found: string[] = [];

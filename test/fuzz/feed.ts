@@ -33,8 +33,13 @@ const MAGIC = Buffer.from("isthmus verdicts");
 const EVIDENCE = Buffer.from("isthmus evidence");
 /** What test/erlang/isthmus_judge.erl says of an input. */
 const VERDICTS = [
-  ...["", "", "is lost, though it is allowed", "has changed on the way", "came more than once"],
-  ...["came with a trace token", "came, though OTP cannot read it"],
+  "",
+  "",
+  "is lost, though it is allowed",
+  "has changed on the way",
+  "came more than once",
+  "came with a trace token",
+  "came, though OTP cannot read it",
 ];
 const CLASSES = ["info", "call", "cast", "reply", "system", "io", "exit", "spawn", "leader"];
 
@@ -92,7 +97,10 @@ export class Feed {
       known: { me, judge: me, alias: me },
       allowed: clusters.allowed,
       release: clusters.releases[from === "a" ? "b" : "a"],
-      ...{ judge, seed, recorded, rough: this.rough },
+      judge,
+      seed,
+      recorded,
+      rough: this.rough,
     });
   }
 
@@ -216,8 +224,12 @@ export class Feed {
     const { clusters, from } = this.#options;
     const connected = async (flags: bigint): Promise<RawPeer> => {
       this.#peer = await connectRaw({
-        ...{ port: clusters.port(from), name: this.#name, peer: BRIDGE, cookie: clusters.cookie(from) },
-        ...{ creation: CREATION, flags },
+        port: clusters.port(from),
+        name: this.#name,
+        peer: BRIDGE,
+        cookie: clusters.cookie(from),
+        creation: CREATION,
+        flags,
       });
       return this.#peer;
     };

@@ -41,8 +41,11 @@ async function bridge(
   remote: Readonly<Record<string, RemoteClusterOptions>> = {},
 ): Promise<Bridge> {
   const cluster = (id: string, host: string) => ({
-    ...{ node: `${name}_${id}@127.0.0.1`, cookie: "cookie_of_both", listen: { host: "127.0.0.1" } },
-    ...{ epmd: { host: "127.0.0.1", port: epmd.port }, hosts: [host] },
+    node: `${name}_${id}@127.0.0.1`,
+    cookie: "cookie_of_both",
+    listen: { host: "127.0.0.1" },
+    epmd: { host: "127.0.0.1", port: epmd.port },
+    hosts: [host],
   });
   const log = (_fields: unknown, message: string): void => void logged.push(message);
   const started = await startBridge({

@@ -86,7 +86,8 @@ describe.each(LANGUAGES)("a %s node behind a bridge", (language, start) => {
   let peer: ForeignNode;
   beforeAll(async () => {
     clusters = await startTwoClusters({
-      ...{ otpA: 25, otpB: 25 },
+      otpA: 25,
+      otpB: 25,
       routes: [
         { from: "a", to: "b", name: "echo", nodes: ["foreign@127.0.0.1"] },
         { from: "b", to: "a", name: "orders", nodes: ["a1@127.0.0.1"] },

@@ -34,12 +34,19 @@ it.runIf(hasMoreLoopback)("mirrors in a cluster without epmd connect by themselv
   const bridge = await startBridge({
     clusters: {
       a: {
-        ...{ node: "bridge@127.0.0.3", cookie: "ca", listen: { host: "127.0.0.3", port } },
-        ...{ epmd: false, resolver: staticResolver({ "a1@127.0.0.1": { port } }), hosts: ["a1@127.0.0.1"] },
+        node: "bridge@127.0.0.3",
+        cookie: "ca",
+        listen: { host: "127.0.0.3", port },
+        epmd: false,
+        resolver: staticResolver({ "a1@127.0.0.1": { port } }),
+        hosts: ["a1@127.0.0.1"],
       },
       b: {
-        ...{ node: "bridge@127.0.0.1", cookie: "cb", listen: { host: "127.0.0.1" } },
-        ...{ epmd: { host: "127.0.0.1", port: epmd.port }, hosts: ["b1@127.0.0.1"] },
+        node: "bridge@127.0.0.1",
+        cookie: "cb",
+        listen: { host: "127.0.0.1" },
+        epmd: { host: "127.0.0.1", port: epmd.port },
+        hosts: ["b1@127.0.0.1"],
       },
     },
     routes: [],
@@ -67,7 +74,9 @@ it("a node that allows only the bridge is named in log and status until it allow
   const log = (fields: object, message: string) => lines.push(`${message} ${JSON.stringify(fields)}`);
   const logger = { debug: log, info: log, warn: log, error: log } as unknown as Logger;
   const clusters = await startTwoClusters({
-    ...{ otpA: 25, otpB: 25, bridge: { logger, mirrors: [{ from: "a", to: "b" }] } },
+    otpA: 25,
+    otpB: 25,
+    bridge: { logger, mirrors: [{ from: "a", to: "b" }] },
   });
   stops.push(() => clusters.stop());
   await clusters.a.eval("isthmus_probe:orders(orders), net_kernel:allow(['bridge@127.0.0.1'])");

@@ -20,9 +20,23 @@ export class Certificates {
   authority(name: string): Certificate {
     const files = this.#files(name);
     this.#openssl([
-      ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"],
-      ...["-keyout", files.keyFile, "-out", files.certFile, "-subj", `/CN=${name}`, "-days", "2"],
-      ...["-addext", "keyUsage=critical,keyCertSign,cRLSign"],
+      "req",
+      "-x509",
+      "-newkey",
+      "ec",
+      "-pkeyopt",
+      "ec_paramgen_curve:prime256v1",
+      "-nodes",
+      "-keyout",
+      files.keyFile,
+      "-out",
+      files.certFile,
+      "-subj",
+      `/CN=${name}`,
+      "-days",
+      "2",
+      "-addext",
+      "keyUsage=critical,keyCertSign,cRLSign",
     ]);
     return read(files);
   }
@@ -34,13 +48,36 @@ export class Certificates {
     const extensions = join(this.folder, `${name}.ext`);
     writeFileSync(extensions, `subjectAltName=${subjectAltName}\nbasicConstraints=CA:FALSE\n`);
     this.#openssl([
-      ...["req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"],
-      ...["-keyout", files.keyFile, "-out", request, "-subj", `/CN=${name}`],
+      "req",
+      "-newkey",
+      "ec",
+      "-pkeyopt",
+      "ec_paramgen_curve:prime256v1",
+      "-nodes",
+      "-keyout",
+      files.keyFile,
+      "-out",
+      request,
+      "-subj",
+      `/CN=${name}`,
     ]);
     this.#openssl([
-      ...["x509", "-req", "-in", request, "-CA", authority.certFile, "-CAkey", authority.keyFile],
-      ...["-set_serial", String(++this.#serial), "-days", String(days), "-extfile", extensions],
-      ...["-out", files.certFile],
+      "x509",
+      "-req",
+      "-in",
+      request,
+      "-CA",
+      authority.certFile,
+      "-CAkey",
+      authority.keyFile,
+      "-set_serial",
+      String(++this.#serial),
+      "-days",
+      String(days),
+      "-extfile",
+      extensions,
+      "-out",
+      files.certFile,
     ]);
     return read(files);
   }
@@ -49,8 +86,16 @@ export class Certificates {
   encrypt(certificate: Certificate, passphrase: string): Certificate {
     const keyFile = `${certificate.keyFile}.encrypted`;
     this.#openssl([
-      ...["pkcs8", "-topk8", "-in", certificate.keyFile, "-out", keyFile],
-      ...["-v2", "aes-128-cbc", "-passout", `pass:${passphrase}`],
+      "pkcs8",
+      "-topk8",
+      "-in",
+      certificate.keyFile,
+      "-out",
+      keyFile,
+      "-v2",
+      "aes-128-cbc",
+      "-passout",
+      `pass:${passphrase}`,
     ]);
     return read({ certFile: certificate.certFile, keyFile });
   }

@@ -60,8 +60,11 @@ export function startNorth(
   const ledger = new Ledger();
   const { port, ...rest } = way;
   const link = dialTrunk({
-    ...{ site: "north", peer: "south", secret: SECRET },
-    ...{ onSession: ledger.onSession, logger: ledger.logger },
+    site: "north",
+    peer: "south",
+    secret: SECRET,
+    onSession: ledger.onSession,
+    logger: ledger.logger,
     open: webSocket({ url: `ws://127.0.0.1:${port}/trunk`, environment: {}, ...rest }),
     backoff: { firstMs: 2, maxMs: 100 },
     ...dial,

@@ -56,7 +56,9 @@ export async function startCluster(
     await node.eval("isthmus_probe:collect(sink)");
   }
   return {
-    ...{ name, epmd, nodes },
+    name,
+    epmd,
+    nodes,
     beam: nodes[0]!,
     options: {
       node: "bridge@127.0.0.1",
@@ -134,7 +136,9 @@ export async function startTwoBridges(ends: Ends, options: TwoBridgesOptions = {
   const logger = options.logger === undefined ? {} : { logger: options.logger };
   const url = `ws://127.0.0.1:${proxy.port}/trunk`;
   const two = {
-    ...{ shop, billing, proxy },
+    shop,
+    billing,
+    proxy,
     async startSouth() {
       const trunk = { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: site } };
       two.south = await startSite(ends, billing, { shop: "north" }, trunk, { ...logger, ...options.south });

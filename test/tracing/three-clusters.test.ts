@@ -33,8 +33,13 @@ beforeAll(async () => {
   );
   collector = await startCollector(
     ({ traceId, spanId, parentSpanId, links, name, attributes, resource }) => ({
-      ...{ traceId, spanId, parent: parentSpanId, link: links?.[0].spanId, name },
-      ...{ outcome: attributes["isthmus.outcome"], site: resource["service.name"] },
+      traceId,
+      spanId,
+      parent: parentSpanId,
+      link: links?.[0].spanId,
+      name,
+      outcome: attributes["isthmus.outcome"],
+      site: resource["service.name"],
     }),
   );
   ends.add(collector, (one) => one.close());

@@ -11,7 +11,8 @@ it("carries labels and the tokens of applications between clusters with full tru
   const [a, b] = await Promise.all(["a", "b"].map((name) => startCluster(ends, name, { otp: 29 })));
   const collector = ends.add(await startCollector(), (one) => one.close());
   const bridge = await startBridge({
-    ...{ clusters: { a: a!.options, b: b!.options }, routes: [] },
+    clusters: { a: a!.options, b: b!.options },
+    routes: [],
     pairs: [{ clusters: ["a", "b"], trust: "full" }],
     tracing: { sample: 1, otlp: { url: collector.url } },
   });

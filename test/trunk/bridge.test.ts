@@ -11,7 +11,8 @@ describe.each([
   let two: TwoBridges;
   beforeAll(async () => {
     two = await startTwoBridges(ends, {
-      ...{ otpShop, otpBilling },
+      otpShop,
+      otpBilling,
       // everything but exit/2 is allowed without a rule
       north: { policy: [{ action: "allow", pid: true, operations: ["exit"] }] },
       south: { policy: [{ action: "allow", pid: true, operations: ["exit"] }] },
@@ -199,7 +200,9 @@ describe("two bridges and a trunk", () => {
     const CUTS = 400;
     const limits = { graceMs: 120_000 };
     const two = await startTwoBridges(ends, {
-      ...{ otpShop: 27, otpBilling: 25, limits },
+      otpShop: 27,
+      otpBilling: 25,
+      limits,
       site: { backoff: { firstMs: 2, maxMs: 100 } },
     });
     let state = 20_260_101;

@@ -6,7 +6,11 @@ import { makeCertificates, type SiteCertificate } from "../support/trunk-certifi
 import { startConnectProxy } from "./connect-proxy.ts";
 
 const [host, north, south, west, expired] = makeCertificates(
-  ...["127.0.0.1", "north", "south", "west", "expired"],
+  "127.0.0.1",
+  "north",
+  "south",
+  "west",
+  "expired",
 ) as [SiteCertificate, SiteCertificate, SiteCertificate, SiteCertificate, SiteCertificate];
 const [foreign] = makeCertificates("north") as [SiteCertificate];
 

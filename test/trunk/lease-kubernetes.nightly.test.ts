@@ -46,8 +46,13 @@ describe.skipIf(kubernetesMissing)(
     afterAll(() => kubernetes?.remove());
 
     const options = (name: string, more: Partial<KubernetesLeaseOptions> = {}): KubernetesLeaseOptions => ({
-      ...{ name, ttlMs, retryMs: 200, namespace: "default" },
-      ...{ url: kubernetes.url, ca: kubernetes.ca, token },
+      name,
+      ttlMs,
+      retryMs: 200,
+      namespace: "default",
+      url: kubernetes.url,
+      ca: kubernetes.ca,
+      token,
       ...more,
     });
     const start = (more: Partial<KubernetesLeaseOptions> = {}): Promise<Rivals> => {
@@ -147,7 +152,9 @@ describe.skipIf(kubernetesMissing)(
       const path = "/apis/coordination.k8s.io/v1/namespaces/default/leases";
       const lease = ending(kubernetesLease(options("clocks")), (one) => one.release());
       let object = (await kubernetes.request("POST", path, {
-        ...{ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name: "clocks" } },
+        apiVersion: "coordination.k8s.io/v1",
+        kind: "Lease",
+        metadata: { name: "clocks" },
         spec: { holderIdentity: "other", leaseDurationSeconds: 6, renewTime: "1990-01-01T00:00:00.000000Z" },
       })) as { spec: object };
       const waiting = lease.acquire();
@@ -225,9 +232,12 @@ describe.skipIf(kubernetesMissing)(
       const holder = async () => (await kubernetes.lease("default", "shared"))!.spec["holderIdentity"];
       // the scheduler uses client-go
       const other = await kubernetes.run("kube-scheduler", [
-        ...["--leader-elect-resource-name=shared", "--leader-elect-resource-namespace=default"],
-        ...["--leader-elect-lease-duration=6s", "--leader-elect-renew-deadline=4s"],
-        ...["--leader-elect-retry-period=1s", "--secure-port=0"],
+        "--leader-elect-resource-name=shared",
+        "--leader-elect-resource-namespace=default",
+        "--leader-elect-lease-duration=6s",
+        "--leader-elect-renew-deadline=4s",
+        "--leader-elect-retry-period=1s",
+        "--secure-port=0",
       ]);
       await expect.poll(() => other.output, patiently).toContain("ttempting to acquire leader lease");
       await sleep(2 * ttlMs);

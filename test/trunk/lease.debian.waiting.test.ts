@@ -71,7 +71,9 @@ describe("a lease in PostgreSQL, two contenders", () => {
     const said: string[] = [];
     const log = () => {};
     const logger = {
-      ...{ debug: log, info: log, error: log },
+      debug: log,
+      info: log,
+      error: log,
       warn: (_: object, text: string) => void said.push(text),
     };
     await server.query(
@@ -216,7 +218,9 @@ describe("a lease in Consul, two contenders", () => {
     const log = (fields: object): void => void lines.push(JSON.stringify(fields));
     const token = await make();
     const lease = consulLease({
-      ...{ name: "denied", url: consul.url, token },
+      name: "denied",
+      url: consul.url,
+      token,
       logger: { debug: log, info: log, warn: log, error: log },
     });
     const controller = new AbortController();

@@ -40,7 +40,11 @@ function startNorth(options: NatsOptions, dial: Partial<DialOptions> = {}): Site
   const { logger, onSession } = ledger;
   const pair = { site: "north", peer: "south.example" } as const;
   const link = dialTrunk({
-    ...{ ...pair, secret: SECRET, onSession, logger, backoff },
+    ...pair,
+    secret: SECRET,
+    onSession,
+    logger,
+    backoff,
     open: natsDialer({ ...options, ...pair }),
     ...dial,
   });
@@ -174,7 +178,8 @@ describe("a trunk over NATS", () => {
     const west = startNorth(
       { servers: server.url },
       {
-        ...{ site: "west", secret },
+        site: "west",
+        secret,
         open: natsDialer({ servers: server.url, site: "west", peer: "south.example" }),
       },
     );

@@ -33,12 +33,13 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
     url = `http://127.0.0.1:${await freePort()}`;
     const peers = `http://127.0.0.1:${await freePort()}`;
     const args = [
-      ...[`--data-dir=${folder}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-      ...[
-        `--listen-peer-urls=${peers}`,
-        `--initial-advertise-peer-urls=${peers}`,
-        `--initial-cluster=default=${peers}`,
-      ],
+      `--data-dir=${folder}`,
+      `--listen-client-urls=${url}`,
+      `--advertise-client-urls=${url}`,
+
+      `--listen-peer-urls=${peers}`,
+      `--initial-advertise-peer-urls=${peers}`,
+      `--initial-cluster=default=${peers}`,
       "--bcrypt-cost=4",
     ];
     server = await OwnedProcess.start("etcd", join(requireKubernetes(), "etcd"), args, {});

@@ -223,11 +223,18 @@ describe("the handshake", () => {
 
   it("refuses a message that is out of sequence", () => {
     const hostile = [
-      ...[Buffer.alloc(0), Buffer.from([0xc1]), Buffer.alloc(5000, 0x91), encodeMessage(KIND.READY)],
-      ...[encodeMessage(KIND.HELLO), encodeMessage(KIND.HELLO, 5), encodeMessage(KIND.HELLO, {})],
-      ...[encodeMessage(KIND.WELCOME, session, true, 1, session), Buffer.alloc(100)],
+      Buffer.alloc(0),
+      Buffer.from([0xc1]),
+      Buffer.alloc(5000, 0x91),
+      encodeMessage(KIND.READY),
+      encodeMessage(KIND.HELLO),
+      encodeMessage(KIND.HELLO, 5),
+      encodeMessage(KIND.HELLO, {}),
+      encodeMessage(KIND.WELCOME, session, true, 1, session),
+      Buffer.alloc(100),
       Buffer.concat([encodeMessage(KIND.PROOF, session), encodeMessage(KIND.READY)]),
-      ...[Buffer.from([0xdc, 0xff, 0xff]), Buffer.from([0xdf, 0xff, 0xff, 0xff, 0xff])],
+      Buffer.from([0xdc, 0xff, 0xff]),
+      Buffer.from([0xdf, 0xff, 0xff, 0xff, 0xff]),
     ];
     for (const message of hostile) {
       const { dialing, accepting } = setUp();

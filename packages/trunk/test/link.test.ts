@@ -56,7 +56,11 @@ describe("a trunk", () => {
     sites.south.write("zwei");
     await sites.pass(1000);
     expect(sites.south.lines).toEqual([
-      ...["up", "data one ", "suspended TRUNK_BROKEN", "resumed", "data two three"],
+      "up",
+      "data one ",
+      "suspended TRUNK_BROKEN",
+      "resumed",
+      "data two three",
     ]);
     expect(sites.north.lines).toEqual(["up", "suspended TRUNK_BROKEN", "resumed", "data eins zwei"]);
     expect(sites.dialed.status()).toMatchObject({
@@ -121,7 +125,8 @@ describe("a trunk", () => {
     await sites.pass(200);
     expect([sites.dialed.state, sites.accepted.state]).toEqual(["down", "down"]);
     expect([sites.north.reason?.code, sites.south.reason?.code]).toEqual([
-      ...["TRUNK_GRACE_OVER", "TRUNK_GRACE_OVER"],
+      "TRUNK_GRACE_OVER",
+      "TRUNK_GRACE_OVER",
     ]);
     expect(sites.dialed.status().lastReason?.code).toBe("TRUNK_GRACE_OVER");
     sites.reachable = true;

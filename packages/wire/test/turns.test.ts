@@ -34,7 +34,9 @@ describe("jobs", () => {
     }
     expect(turns.filter((turn) => turn !== "")).toEqual([
       "busy0 busy0 quiet other other",
-      ...["busy1 busy1 other other", "busy0 busy0", "busy1 busy1"],
+      "busy1 busy1 other other",
+      "busy0 busy0",
+      "busy1 busy1",
     ]);
   });
 

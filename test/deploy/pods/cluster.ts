@@ -63,8 +63,16 @@ export async function startCluster(): Promise<Cluster> {
   const pid = readFileSync(join(folder, "pid"), "utf8").trim();
   const inside = (text: string) => [
     ...clean,
-    ...["nsenter", `--target=${pid}`, "--net", "--mount", "--uts", `--pid=/proc/${pid}/ns/pid_for_children`],
-    ...[`--wdns=${folder}`, "sh", "-ec", text],
+    "nsenter",
+    `--target=${pid}`,
+    "--net",
+    "--mount",
+    "--uts",
+    `--pid=/proc/${pid}/ns/pid_for_children`,
+    `--wdns=${folder}`,
+    "sh",
+    "-ec",
+    text,
   ];
   return {
     folder,

@@ -97,7 +97,9 @@ describe("a flood of atoms leaves no memory in use", () => {
       Buffer.concat([Buffer.from([119, text.length]), Buffer.from(text)]);
     const pid = bare(own);
     await flood(60_000, (n) => [
-      ...[HEADER, Buffer.from([104, 4, 97, n % 2 === 0 ? 6 : 19]), pid],
+      HEADER,
+      Buffer.from([104, 4, 97, n % 2 === 0 ? 6 : 19]),
+      pid,
       ...(n % 2 === 0 ? [name(""), name(`sent_${n}`), bare(1)] : [name(`watched_${n}`), bare(ref(n))]),
     ]);
     await readThrough();

@@ -52,7 +52,12 @@ describe("the reason of a crash", () => {
 
   it("stays the same for a deliberate exit", () => {
     for (const reason of [
-      ...[atom("normal"), atom("shutdown"), "text", [], tuple(), pid],
+      atom("normal"),
+      atom("shutdown"),
+      "text",
+      [],
+      tuple(),
+      pid,
       tuple(atom("shutdown"), tuple(atom("moved"), pid)),
       tuple(atom("orders"), [1, 2, 3]),
       tuple(atom("orders"), new ImproperList([1], 2)),

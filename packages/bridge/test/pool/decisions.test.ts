@@ -99,7 +99,11 @@ describe("a new bridge", () => {
   const REPLACED = { nodes: new Set(["shop2"]), bridges: new Map() };
   const observe = (holds, ours, others, facts = {}) =>
     nextHolds(holds, {
-      ...{ now: 0, nodes: new Set(["shop1"]), bridges: PRESENT, dials: (node) => node === "n1@h", ...facts },
+      now: 0,
+      nodes: new Set(["shop1"]),
+      bridges: PRESENT,
+      dials: (node) => node === "n1@h",
+      ...facts,
       entries: ours === undefined ? [] : [{ own: own(ours), others: others.map(other) }],
     });
 

@@ -156,14 +156,20 @@ export class RealNode {
     const child = spawn(
       of.program("erl"),
       [
-        ...["-noshell", "-name", name, "-setcookie", COOKIE, "-start_epmd", "false"],
-        ...[
-          "-kernel",
-          "inet_dist_use_interface",
-          name.endsWith("@::1") ? "{0,0,0,0,0,0,0,1}" : "{127,0,0,1}",
-        ],
+        "-noshell",
+        "-name",
+        name,
+        "-setcookie",
+        COOKIE,
+        "-start_epmd",
+        "false",
+
+        "-kernel",
+        "inet_dist_use_interface",
+        name.endsWith("@::1") ? "{0,0,0,0,0,0,0,1}" : "{127,0,0,1}",
         ...args,
-        ...["-eval", `spawn(fun() -> ${LOOP.slice(0, -1)} end).`],
+        "-eval",
+        `spawn(fun() -> ${LOOP.slice(0, -1)} end).`,
       ],
       { env: { ...cleanEnvironment(), HOME: home, ERL_EPMD_PORT: String(epmdPort) }, stdio: "pipe" },
     );

@@ -13,14 +13,16 @@ it("transpiled files run, and the next build still checks their types", async ()
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
   const node = (...args: string[]) => spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
   const compilerOptions = {
-    ...{ rootDir: "src", outDir: "dist", tsBuildInfoFile: "dist/.tsbuildinfo", composite: true },
-    ...{
-      module: "nodenext",
-      rewriteRelativeImportExtensions: true,
-      lib: ["es2020"],
-      types: [],
-      skipLibCheck: true,
-    },
+    rootDir: "src",
+    outDir: "dist",
+    tsBuildInfoFile: "dist/.tsbuildinfo",
+    composite: true,
+
+    module: "nodenext",
+    rewriteRelativeImportExtensions: true,
+    lib: ["es2020"],
+    types: [],
+    skipLibCheck: true,
   };
   mkdirSync(join(folder, "src"));
   write("package.json", '{ "type": "module" }');

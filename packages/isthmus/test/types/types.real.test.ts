@@ -31,12 +31,10 @@ function evaluate(program: "erl" | "elixir", args: readonly string[]): string {
 /** Compiles a program together with these files, and returns the compiler's diagnostics. */
 function compile(files: Readonly<Record<string, string>>): string {
   const options = {
-    ...{
-      strict: true,
-      noEmit: true,
-      target: "es2023",
-      lib: ["es2023", "es2024.string", "esnext.disposable"],
-    },
+    strict: true,
+    noEmit: true,
+    target: "es2023",
+    lib: ["es2023", "es2024.string", "esnext.disposable"],
     module: "nodenext",
     types: ["node"],
     typeRoots: [join(root, "node_modules/@types")],
