@@ -76,6 +76,12 @@ describe("small waiting messages", () => {
   });
 });
 
+it("the reason for a drop mentions memory only if that is short", () => {
+  expect(queueMemory.explain("Dropped.")).toBe("Dropped.");
+  queueMemory.maxBytes = queueMemory.bytes;
+  expect(queueMemory.explain("Dropped.")).toMatch(/^Dropped\. .* nearly full/);
+});
+
 it("lets a page pass the much larger messages of an export", async () => {
   await using two = await startSlowReceiver(100_000_000);
   await two.fallBehind();

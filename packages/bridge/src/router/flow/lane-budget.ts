@@ -101,7 +101,7 @@ export class LaneBudget {
     const node = senderNodeOf(signal);
     const receiver = describeReceiver(signal.direction.to, signal.target.peer);
     const reason = `A process on ${node} sends more than ${receiver} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
-    return { code: "BACKLOG_LIMIT", reason, heavySender: node };
+    return { code: "BACKLOG_LIMIT", reason: queueMemory.explain(reason), heavySender: node };
   }
 
   /** If the sender is losing its signals, the gaps for which its lane already holds a report. */

@@ -10,6 +10,8 @@ import { getHeapStatistics } from "node:v8";
 const HEAP_WEIGHT = 2;
 /** Broadcasts and stalled queues leave this much free for the light senders in the lanes. */
 const RESERVE_BYTES = 8 * 1024 * 1024;
+/** With only this part of the limit free, senders get less than their budgets allow. */
+const NEARLY_FULL = 1 / 8;
 
 /** The memory that objects of this total size take from the limit. */
 export function onHeap(bytes: number): number {
@@ -26,6 +28,12 @@ class QueueMemory {
 
   hasRoom(bytes: number): boolean {
     return bytes + RESERVE_BYTES <= this.freeBytes;
+  }
+
+  /** Adds to the reason for a drop if memory is short, because the sender may then be far below its budget. */
+  explain(reason: string): string {
+    if (this.freeBytes > this.maxBytes * NEARLY_FULL) return reason;
+    return `${reason} The bridge's memory for waiting signals is also nearly full, so give it more.`;
   }
 }
 

@@ -36,7 +36,7 @@ export class WaitingBudget implements Limit, Budget {
   /** The reason for dropping a signal that was not accepted. */
   refusal({ peer }: Connection, to: Atom): Refusal {
     const reason = `Too much data is waiting for ${to.text}, so a signal from ${peer.text} was dropped. Check why ${to.text} does not connect or answer.`;
-    return { code: "WAITING_LIMIT", reason };
+    return { code: "WAITING_LIMIT", reason: queueMemory.explain(reason) };
   }
 
   get bytes(): number {
