@@ -15,6 +15,7 @@ import { GROUP, Worker } from "./workload.ts";
 import { World } from "./world.ts";
 
 const ORDERS = atom("orders");
+const STEADY_WAITING_BYTES = 20_000;
 /** A bridge whose connections were cut several times stays off the list for up to 30 s. */
 const READY_MS = 50_000;
 /** The manual says that a hold ends when the other bridge has not done better for ten minutes. */
@@ -45,6 +46,11 @@ export class PoolWorld extends World {
     for (const worker of this.workers) if (worker.process.isAlive) worker.letGo();
     // A bridge takes up to a second to notice that a living process has lost its name.
     if (this.history.faults.some(({ kind }) => kind === "unregister")) await runFor(1500);
+    // The smallest budget holds only four signals, so it would refuse calls while no bridge is disturbed.
+    if (this.topology.maxWaitingBytes < STEADY_WAITING_BYTES) {
+      this.topology.maxWaitingBytes = STEADY_WAITING_BYTES;
+      await complete(Promise.all(this.replicas.map((replica) => replica.reload())));
+    }
     await this.#untilReady();
     // The promised times assume a network without delays of its own.
     network.jitter = 0;
