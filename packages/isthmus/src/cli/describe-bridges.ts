@@ -39,9 +39,9 @@ export function describeBridges(answers: readonly BridgeAnswer[]): string {
     );
     return values.length > 1 ? [`The ${what} differ: ${counts.join(", ")}.`] : [];
   });
-  const notes = [...differences, ...answers.flatMap(notesOf)].map(printable);
-  const problems = answered.flatMap(({ url, bridge }) => describeProblems(bridge, `${url}: `)).map(printable);
-  return [problems, table, notes]
+  const notes = answers.flatMap(notesOf);
+  const problems = answered.flatMap(({ url, bridge }) => describeProblems(bridge, `${url}: `));
+  return [[...notes, ...problems].map(printable), table, differences.map(printable)]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join("\n"))
     .join("\n\n");

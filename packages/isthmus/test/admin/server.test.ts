@@ -275,7 +275,12 @@ between clusters
     await stopped.close();
     const { status, text } = await said(() => showPool([first, second, closed], false));
     expect(status).toBe(1);
-    const problems = [first, second].flatMap((url) => describeProblems(RUNNING.bridge, `${url}: `));
+    const problems = [
+      `${first}: shop cannot reach stock of billing.`,
+      `${second}: shop: is connected to no node`,
+      expect.stringContaining(`does not answer at ${closed}`),
+      ...[first, second].flatMap((url) => describeProblems(RUNNING.bridge, `${url}: `)),
+    ];
     const lines = text.split("\n");
     expect(lines.slice(0, problems.length)).toEqual(problems);
     expect(lines.slice(problems.length + 1).map((line) => line.split(/ {2,}/))).toEqual([
@@ -286,9 +291,6 @@ between clusters
       [""],
       ["The versions differ: 1.2.3 (1 bridge), 1.3.0 (1 bridge)."],
       ["The configurations differ: 9f86d081 (1 bridge), 01234567 (1 bridge)."],
-      [`${first}: shop cannot reach stock of billing.`],
-      [`${second}: shop: is connected to no node`],
-      [expect.stringContaining(`does not answer at ${closed}`)],
     ]);
     expect((await said(() => showPool([first, first], true))).status).toBe(0);
   });
