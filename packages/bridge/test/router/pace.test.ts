@@ -5,7 +5,10 @@ import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 
 const BURST = 256 * 1024;
 
-/** @returns a function that lets a busy trunk take `bytes` in each of `ticks` ticks, and returns its room */
+/**
+ * @returns a function that lets a busy trunk take `bytes` in each of `ticks` ticks, and returns its target
+ * backlog
+ */
 function busyTrunk(): (bytes: number, ticks?: number) => number {
   const connection = { sent: 0, unsent: 1 };
   const pace = new Pace(connection as Connection, true);
@@ -14,7 +17,7 @@ function busyTrunk(): (bytes: number, ticks?: number) => number {
       connection.sent += bytes;
       pace.tick();
     }
-    return pace.room;
+    return pace.targetBacklog;
   };
 }
 
