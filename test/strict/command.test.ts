@@ -101,7 +101,10 @@ describe.each([
       "{[cast],[]}",
     );
     expect(bridges[0]!.output).toContain("add to routes[0]: structs: [File.Stream]");
-    expect((await bridges[0]!.get("/status")).text).toContain("operations: [call, cast, info]");
+    // The admin server caches its status for a moment.
+    await expect
+      .poll(async () => (await bridges[0]!.get("/status")).text)
+      .toContain("operations: [call, cast, info]");
 
     await shop.eval(`Stack = [{m, f, [secret], [{line, 7}]}],
       Error = fun(Name, Text) -> #{'__struct__' => Name, '__exception__' => true, message => Text} end,
