@@ -20,6 +20,8 @@ const STEADY_WAITING_BYTES = 20_000;
 const READY_MS = 50_000;
 /** The manual says that a hold ends when the other bridge has not done better for ten minutes. */
 const HOLD_MS = 10 * 60_000;
+/** Another bridge had the server at a better priority, or on an earlier node of a `first_up` route. */
+const HELD_FOR_MOVED_SERVER = /only at priority|cannot serve \S+ to \S+ on \S+, although/;
 
 export class PoolWorld extends World {
   /** The periods in which calls may fail and broadcasts may be lost. */
@@ -160,11 +162,11 @@ export class PoolWorld extends World {
       this.#bridgesFor(beam).length === this.topology.size &&
       (this.otp.get(beam).scopes.pg.members(GROUP).length > 0 || this.members().length === 0);
     const isHeld = ({ bridge }: Replica): boolean =>
-      bridge.status().pool.clusters.some(({ unready }) => unready?.includes("only at priority"));
+      bridge.status().pool.clusters.some(({ unready }) => HELD_FOR_MOVED_SERVER.test(unready ?? ""));
 
     const since = now;
     while (!(this.#callers().every(isListed) && this.replicas.every(isReady))) {
-      // A bridge is held if a server moved to a worse priority while it started. That was before this wait.
+      // A bridge is held if a server moved while it started. That was before this wait.
       const allowedMs = this.replicas.some(isHeld) ? HOLD_MS : READY_MS;
       if (now - since > allowedMs) throw new Error("The pool did not become ready.");
       await runFor(now - since > READY_MS ? 5000 : 25);
