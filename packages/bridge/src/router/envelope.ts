@@ -8,8 +8,8 @@ import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference, type Term, TermReader } from "@isthmus/etf";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATION } from "../policy/operation.ts";
-import { unlessMalformed } from "../tracing/call-signals.ts";
 import { readTuple } from "./read-tuple.ts";
+import { unlessMalformed } from "./unless-malformed.ts";
 
 /** What a signal says about the call that it belongs to. */
 export interface Envelope {

@@ -2,10 +2,11 @@
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, Pid, Reference, TermReader } from "@isthmus/etf";
-import { isIsthmusError, writtenName } from "@isthmus/wire";
+import { writtenName } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATIONS } from "../policy/operation.ts";
 import type { Delivery } from "../router/delivery.ts";
+import { unlessMalformed } from "../router/unless-malformed.ts";
 import { UNNAMED } from "../traffic/traffic.ts";
 import type { CallFacts, Outcome } from "./span.ts";
 
@@ -60,16 +61,4 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
     return text === "return" ? "ok" : EXCEPTIONS.includes(text) ? (text as Outcome) : undefined;
   });
   return outcome ?? "exit";
-}
-
-/**
- * Returns the result of `read`, or undefined if the term is malformed. Tracing must never cause a signal to be denied.
- */
-export function unlessMalformed<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (isIsthmusError(error)) return undefined;
-    throw error;
-  }
 }

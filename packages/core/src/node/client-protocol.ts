@@ -89,3 +89,6 @@ export type BridgeVerb =
 export function wordIn<Word extends string>(term: Term | undefined): Word | undefined {
   return term instanceof Atom ? (term.text as Word) : undefined;
 }
+
+/** The longest pause between a client's attempts to connect. A stopping bridge waits this long for clients. */
+export const CLIENT_REDIAL_MS = 3000;

@@ -6,7 +6,11 @@ import type { Clock } from "@isthmus/wire";
  */
 export const SETTLE_MS = 2000;
 
-/** Waits for `promise`, but no longer than `ms`. @returns whether the promise resolved in time */
+/**
+ * Waits for `promise`, which must not reject, but no longer than `ms`. Unlike `within` of `@isthmus/wire`, it
+ * does not keep the program running, because nobody needs these waits once the bridge has closed.
+ * @returns whether the promise resolved in time
+ */
 export function atMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = clock.after(ms, () => resolve(false));

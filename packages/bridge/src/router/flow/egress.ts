@@ -7,7 +7,7 @@ import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import { stateOf } from "../state-of.ts";
 import { atMost, SETTLE_MS } from "./at-most.ts";
-import type { Confirmation, Sender, Wait } from "./signal-queue.ts";
+import type { Confirmation, Sender, Wait } from "./task.ts";
 
 /** How often a task that waits for a confirmation checks that the node is still reading. */
 const CHECK_MS = 50;

@@ -15,7 +15,7 @@ import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
 import type { Hop } from "./egress.ts";
 import { Pace, TICK_MS } from "./pace.ts";
 import { Accounts, type Payer, payerOf } from "./payer.ts";
-import type { Wait } from "./signal-queue.ts";
+import type { Wait } from "./task.ts";
 import { SIGNAL_BYTES, THRESHOLDS } from "./thresholds.ts";
 
 const SHARES_PER_SIZE_CLASS = 4;

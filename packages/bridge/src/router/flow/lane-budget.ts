@@ -16,7 +16,7 @@ import type { FairScheduler } from "./fair-scheduler.ts";
 import { TICK_MS } from "./pace.ts";
 import { Accounts, type Payer, payerOf } from "./payer.ts";
 import { queueMemory } from "./queue-memory.ts";
-import { type Budget, type QueuedSignal, TASK_BYTES } from "./signal-queue.ts";
+import { type Budget, type QueuedSignal, TASK_BYTES } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /**
@@ -29,7 +29,8 @@ const RESERVE = 1 / 16;
 /** What a lane is charged besides its signals. */
 const LANE_BYTES = 1500;
 /**
- * A flood keeps half of the budget in use, so a fast receiver gets this much more for a moment of slowness.
+ * A flood keeps half of the budget in use. A receiver that has been fast gets this much extra room, so that
+ * nothing is lost when it stutters.
  */
 const FAST_RECEIVER_EXTRA = 1 / 2;
 /** A flood pauses its node many times a second, which is logged only this often. */

@@ -10,7 +10,7 @@ import { type Atom, Pid } from "@isthmus/etf";
 import type { Direction } from "../cluster.ts";
 import { Delivery } from "../delivery.ts";
 import { onHeap, queueMemory } from "./queue-memory.ts";
-import type { Budget, ChargedTask, Followers, Task } from "./signal-queue.ts";
+import type { Budget, ChargedTask, Followers, Task } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 const MAX_BLOCK_BYTES = 64 * 1024;
@@ -234,7 +234,7 @@ function isSameHeader(known: Header, wanted: Header): boolean {
   );
 }
 
-/** Aliases are not compared, because most of them get only one message. */
+/** Aliases are compared by identity, because most of them get only one message. */
 function isSameAddress(known: Signal["to"], wanted: Signal["to"]): boolean {
   if (!(known instanceof Pid && wanted instanceof Pid)) return known === wanted;
   return (

@@ -9,7 +9,7 @@
 // connection never waits.
 
 import { Pid } from "@isthmus/etf";
-import type { Sender } from "./signal-queue.ts";
+import type { Sender } from "./task.ts";
 
 /**
  * The bit mask that contains all processes. Each process maps to the bit `id % 32`. A collision only costs an

@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { stateOf } from "../state-of.ts";
 import { Accounts } from "./payer.ts";
-import type { Budget, QueuedSignal } from "./signal-queue.ts";
+import type { Budget, QueuedSignal } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /**

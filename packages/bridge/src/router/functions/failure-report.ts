@@ -10,9 +10,9 @@ import { partsOf } from "../../plan/mfa.ts";
 import type { Reduced } from "../../policy/answers.ts";
 import { CanonicalTerm } from "../../policy/canonical-term.ts";
 import { exceededLimit } from "../../policy/term-limits.ts";
-import { unlessMalformed } from "../../tracing/call-signals.ts";
 import { ANY_TARGET, CopiedTerm } from "../copied-term.ts";
 import { stateOf } from "../state-of.ts";
+import { unlessMalformed } from "../unless-malformed.ts";
 import { briefCrash, type Crash, wholeCrash } from "./read-crash.ts";
 
 const RAISE = { module: atom("erlang"), function: atom("raise"), arity: 3 };

@@ -8,9 +8,9 @@ import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, isCharlist, type Term, TermMap, TermReader, Tuple, tuple } from "@isthmus/etf";
 import { OWN_BADRPC, type Reduced } from "../../policy/answers.ts";
 import { TAG } from "../../policy/canonical-term.ts";
-import { unlessMalformed } from "../../tracing/call-signals.ts";
 import { OWN_TERMS } from "../own/own-terms.ts";
 import { readTuple } from "../read-tuple.ts";
+import { unlessMalformed } from "../unless-malformed.ts";
 import { listLength } from "./peek-call.ts";
 
 /** The last two arguments of `erlang:raise(error, Reason, Stack)`. */

@@ -1,6 +1,6 @@
 import { type BridgeLimits, DEFAULT_BRIDGE_LIMITS } from "../../plan/options.ts";
 import { queueMemory } from "../flow/queue-memory.ts";
-import type { Budget } from "../flow/signal-queue.ts";
+import type { Budget } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
 /** Limits the memory of one cluster's broadcasts that wait for slow sites. Each receiving cluster has its own budget. */

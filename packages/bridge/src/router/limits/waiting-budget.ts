@@ -2,7 +2,7 @@ import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
 import { queueMemory } from "../flow/queue-memory.ts";
-import type { Budget, QueuedSignal } from "../flow/signal-queue.ts";
+import type { Budget, QueuedSignal } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
 /**
