@@ -1,6 +1,6 @@
 // Ordinary traffic to a node that is behind. bench/overload.mjs measures the same with real nodes.
 import { atom, type Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { queueMemory } from "../../src/router/flow/queue-memory.ts";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import { broadcastOf, SINK, startSlowReceiver } from "./slow-receiver.ts";
@@ -123,6 +123,44 @@ it.each(["the server", "a task"])("holds up nobody else when the answer of %s is
   );
 });
 
+it.each([1, 30])("keeps a second loss behind the DOWN that %i neighbours have caused", async (count) => {
+  await using two = await startSlowReceiver(60_000);
+  const reports = { name: "reports", node: BRIDGE };
+  const server = two.shop1.spawn({ name: "reports" });
+  const watcher = two.billing1.spawn({ onMessage: (message) => void two.seen.push(message) });
+  const watcherHere = await two.give(watcher.pid);
+  watcher.monitor(reports, { onDown: ({ reason }) => void two.seen.push(reason) });
+  watcher.send(reports, 0);
+  await server.receive();
+  await two.fallBehind(two.shop1.spawn(), 40);
+
+  const neighbours = Array.from({ length: count }, () => two.shop1.spawn());
+  for (const sender of [...neighbours, server]) sender.send(watcherHere, Buffer.alloc(61_000));
+  server.send(watcherHere, atom("later"));
+  await two.read();
+
+  two.reader.resume();
+  await expect.poll(() => two.seen.length).toBe(2);
+  expect(two.seen).toEqual([SYSTEM_LIMIT, atom("later")]);
+});
+
+it("charges a process nothing for waiting behind a DOWN, so that it can stop losing answers", async () => {
+  await using two = await startSlowReceiver(60_000);
+  const reports = { name: "reports", node: BRIDGE };
+  const server = two.shop1.spawn({ name: "reports" });
+  const watcher = two.billing1.spawn();
+  const watcherHere = await two.give(watcher.pid);
+  watcher.monitor(reports, { onDown: () => undefined });
+  watcher.send(reports, 0);
+  await server.receive();
+  await two.fallBehind(two.shop1.spawn(), 40);
+
+  const budgetOf = vi.spyOn(two.lanes, "of");
+  server.send(watcherHere, Buffer.alloc(61_000));
+  await two.read();
+  expect(budgetOf.mock.calls.map(([{ sender }]) => sender)).toEqual([atom("reports")]);
+});
+
 it("holds up nobody on the server's node when a call's request is dropped", async () => {
   await using two = await startSlowReceiver();
   const reports = { name: "reports", node: BRIDGE };
@@ -160,6 +198,18 @@ it("pauses and names a node only beyond half of the budget, and keeps room for a
   expect(two.logged("signal dropped")).toEqual([]);
   two.reader.resume();
   await expect.poll(() => two.seen.length).toBe(53);
+});
+
+it("does not pause a small burst because other receivers have taken most of the memory", async () => {
+  THRESHOLDS.nodeReadBytes = 0;
+  await using two = await startSlowReceiver();
+  queueMemory.maxBytes = queueMemory.bytes + 10_000_000;
+  two.reader.pause();
+  const sender = two.shop1.spawn();
+  for (let i = 0; i < 30; i++) sender.send(SINK, BODY);
+
+  await expect.poll(() => two.lanes.bytes > 1_000_000 || two.logged("node paused").length > 0).toBe(true);
+  expect(two.logged("node paused")).toEqual([]);
 });
 
 describe("a bridge that stops", () => {

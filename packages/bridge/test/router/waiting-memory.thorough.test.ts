@@ -2,6 +2,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { atom, type Pid, type Term, tuple } from "@isthmus/etf";
+import { internWeakly } from "@isthmus/etf/raw";
 import { expect, it } from "vitest";
 import { onHeap, queueMemory } from "../../src/router/flow/queue-memory.ts";
 import { broadcastOf, SINK, startSlowReceiver } from "./slow-receiver.ts";
@@ -64,6 +65,32 @@ it.each([
     expect(real).toBeLessThan(counted * TOLERANCE.factor + TOLERANCE.bytes);
   },
 );
+
+it.each(["one process", "short-lived processes"])("counts the new atoms in casts of %s", async (who) => {
+  const count = 300;
+  await using two = await startSlowReceiver();
+  const feed = two.shop1.spawn();
+  const send = async (batch: string, messages: number): Promise<void> => {
+    for (let i = 0; i < messages; i++) {
+      const atoms = Array.from({ length: 50 }, (_, n) => internWeakly(`${batch} ${i} ${n}`.padEnd(200, who)));
+      (who === "one process" ? feed : two.shop1.spawn()).send(SINK, atoms);
+      if (i % 5 === 0) await two.read();
+    }
+    await two.read();
+  };
+  const idle = measure();
+  await two.fallBehind(feed);
+  await send("first", count);
+
+  const before = measure();
+  await send("second", count);
+  const after = measure();
+  two.reader.resume();
+  await expect.poll(() => two.lanes.bytes).toBe(0);
+
+  expect(after.real - before.real).toBeLessThan((after.counted - before.counted) * TOLERANCE.factor);
+  expect(queueMemory.bytes).toBeLessThanOrEqual(idle.counted);
+});
 
 it("counts what the results of functions really take", async () => {
   await using two = await startSlowReceiver();

@@ -161,10 +161,14 @@ export class LaneBudget {
     return overhead + ofLane + (this.#isHuge(size) ? THRESHOLDS.laneBytes / 4 : size);
   }
 
-  #freeBytes({ direction }: Hop, maxBytes = THRESHOLDS.laneBytes): number {
+  #freeBytes(hop: Hop, maxBytes = THRESHOLDS.laneBytes): number {
+    return Math.min(this.#freeInBudgets(hop, maxBytes), queueMemory.freeBytes);
+  }
+
+  #freeInBudgets({ direction }: Hop, maxBytes: number): number {
     const { backlogs, laneBytes } = direction.to.limits;
     const inCluster = backlogs.maxBytes * (1 - backlogs.usage) - laneBytes;
-    return Math.min(maxBytes - this.bytes, inCluster, queueMemory.freeBytes);
+    return Math.min(maxBytes - this.bytes, inCluster);
   }
 
   #take(signal: LaneSignal, overhead: number): number {
@@ -202,7 +206,10 @@ export class LaneBudget {
 
   /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
   #mustPause(signal: LaneSignal): boolean {
-    const spare = this.#freeBytes(signal) - THRESHOLDS.laneBytes / 4;
+    const { laneBytes } = THRESHOLDS;
+    // Slow receivers elsewhere may have left little memory. With a margin on that too, they would get every
+    // sender in every cluster paused.
+    const spare = Math.min(this.#freeInBudgets(signal, laneBytes) - laneBytes / 4, queueMemory.freeBytes);
     return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
   }
 

@@ -19,7 +19,7 @@ const RECORD = { since: 0, queued: 8, header: 16, chargedBytes: 18, size: 20, bo
 /** How many of a block's newest headers are tried for a new message. */
 const RECENT_HEADERS = 16;
 /** The measured sizes of the objects. `shared` is the state of a message that goes to several nodes. */
-const OBJECT_BYTES = { block: 600, header: 450, atom: 8, shared: 300 };
+const OBJECT_BYTES = { block: 600, header: 450, shared: 300 };
 
 /** The members of a group who get a message on one node. */
 export interface GroupReceivers {
@@ -121,10 +121,12 @@ export class PackedMessages implements Followers {
     if (block.start === block.end) {
       this.#blocks.shift();
       queueMemory.bytes -= block.memory;
+      for (const { atomRefs } of headers) queueMemory.releaseAtoms(atomRefs);
     }
 
+    const step = this.#stepOf(delivery, header.members);
     return {
-      task: { source, sender: signal.from, bytes: signal.size, step: this.#stepOf(delivery, header.members) },
+      task: { source, sender: signal.from, bytes: signal.size, atoms: signal.atomRefs, step },
       budget: header.budget,
       chargedBytes: records.readUInt16LE(start + RECORD.chargedBytes),
       onEnd: header.onEnd,
@@ -198,11 +200,11 @@ function headerOf(
 
 /** @returns the header's index */
 function addHeader(block: Block, header: Header): number {
-  const atomBytes = OBJECT_BYTES.atom * (header.atomRefs?.length ?? 0);
   const sharedBytes = header.decided === undefined ? 0 : OBJECT_BYTES.shared;
-  const memory = onHeap(OBJECT_BYTES.header + atomBytes + sharedBytes);
+  const memory = onHeap(OBJECT_BYTES.header + sharedBytes);
   block.memory += memory;
   queueMemory.bytes += memory;
+  queueMemory.takeAtoms(header.atomRefs);
 
   block.headers.push(header);
   return block.headers.length - 1;

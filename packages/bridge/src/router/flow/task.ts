@@ -57,6 +57,8 @@ export interface Task extends QueuedSignal {
   readonly budget?: Budget | undefined;
   /** The size of the objects that the task keeps, if that is more than a message's task keeps. */
   readonly objectBytes?: number;
+  /** The atoms of the signal's distribution header, which stay in memory with the task. */
+  readonly atoms?: Signal["atomRefs"];
   /** Counts the task for as long as it is queued. */
   readonly outstanding?: Outstanding | undefined;
   /** Does the next piece of work, which takes at most one turn of the event loop. */
