@@ -69,8 +69,11 @@ try {
     const results = new Map(columns.map((column) => [column, []]));
     // The order alternates, because a run inherits the state of the machine's memory from the run before it.
     for (let i = 0; i < Number(values.rounds); i++)
-      for (const column of i % 2 === 0 ? columns : columns.toReversed())
-        results.get(column).push(await measure(column, what));
+      for (const column of i % 2 === 0 ? columns : columns.toReversed()) {
+        const result = await measure(column, what);
+        results.get(column).push(result);
+        console.error(`${what}, ${column.way}, ${column.checkout}: ${cells(column, [result]).join(" | ")}`);
+      }
     rows.push([ROWS[what] ?? what, ...columns.flatMap((column) => cells(column, results.get(column)))]);
   }
   const heads = columns.flatMap(({ way, checkout }) => [
