@@ -6,7 +6,7 @@
 //
 //   {subscribed, Group}          whether the broadcasting nodes list a member for this group of a PubSub yet
 //   {broadcast, Group, Topic}    whether a broadcast on this topic would cross
-//   {answers, Name}              whether a running node of the client's own cluster is connected under this name
+//   {answers, Name}              whether a running node of the client's cluster is connected under this name
 //
 // The answer is `true`, `false`, `no_entry` if no entry forwards the PubSub that way, or `no_members`. A
 // client also monitors the server. It restarts when broadcasts may have been missed, and exits with
@@ -79,7 +79,7 @@ export class ClientService {
 
   #answer(cluster: Router, request: Term): Term | Promise<Term> {
     const [verb, subject, topic] = request instanceof Tuple ? request.elements : [];
-    if (verb === ANSWERS) return Buffer.isBuffer(subject) && this.#answers(cluster, subject);
+    if (verb === ANSWERS) return Buffer.isBuffer(subject) && this.#isNameInUse(cluster, subject);
 
     const name = subject instanceof Atom ? pubSubOfWorker(subject.text) : undefined;
     const shares = this.#groups.pubSubs().filter(({ pubSub }) => pubSub === name);
@@ -90,7 +90,7 @@ export class ClientService {
   #isSubscribed(cluster: Router, shares: readonly SharedPubSub[], group: Atom): Term | Promise<Term> {
     const sources = shares.filter(({ to }) => to === cluster);
     if (sources.length === 0) return NO_ENTRY;
-    return this.#counted(cluster, async () => {
+    return this.#askWithinLimit(cluster, async () => {
       const all = await Promise.all(sources.map((source) => this.#isListed(source, group)));
       return all.includes(true) && !all.includes(false);
     });
@@ -99,14 +99,14 @@ export class ClientService {
   /**
    * Two clients may generate the same name. The second one takes another, unless the first is frozen or gone.
    */
-  #answers(cluster: Router, name: Buffer): boolean | Promise<boolean> {
+  #isNameInUse(cluster: Router, name: Buffer): boolean | Promise<boolean> {
     const text = name.length > MAX_NAME_BYTES ? undefined : name.toString();
     const node = cluster.node.nodes().find((peer) => peer.node === text)?.node;
     if (node === undefined) return false;
 
     const ping = tuple(atom("is_auth"), cluster.self);
-    return this.#counted(cluster, () =>
-      this.#shared([cluster.id, node], () =>
+    return this.#askWithinLimit(cluster, () =>
+      this.#askOnce([cluster.id, node], () =>
         cluster.node.call({ name: "net_kernel", node }, ping, { timeoutMs: TWIN_TIMEOUT_MS }).then(
           (answer) => answer === atom("yes"),
           () => false,
@@ -115,7 +115,7 @@ export class ClientService {
     );
   }
 
-  #counted(cluster: Router, ask: () => Promise<boolean>): boolean | Promise<boolean> {
+  #askWithinLimit(cluster: Router, ask: () => Promise<boolean>): boolean | Promise<boolean> {
     const waiting = this.#waiting.get(cluster) ?? 0;
     if (waiting >= MAX_WAITING) return false;
 
@@ -123,7 +123,7 @@ export class ClientService {
     return ask().finally(() => this.#waiting.set(cluster, this.#waiting.get(cluster)! - 1));
   }
 
-  #shared(question: readonly string[], ask: () => Promise<boolean>): Promise<boolean> {
+  #askOnce(question: readonly string[], ask: () => Promise<boolean>): Promise<boolean> {
     const key = JSON.stringify(question);
     const asking = this.#asking.get(key) ?? ask().finally(() => this.#asking.delete(key));
     this.#asking.set(key, asking);
@@ -138,7 +138,7 @@ export class ClientService {
     if (nodes().length === 0) return undefined;
     // Asking about a group that was never exported would create its atom on the nodes.
     if (!exports(group)) return false;
-    return this.#shared([from.id, to.id, group.text], () => isListedOn(from, nodes(), group, isPooled));
+    return this.#askOnce([from.id, to.id, group.text], () => isListedOn(from, nodes(), group, isPooled));
   }
 }
 

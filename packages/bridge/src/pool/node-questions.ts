@@ -1,6 +1,6 @@
-// The questions that a pool asks a node. Each one uses only functions that OTP already has, and checks the answer,
-// because a node may answer anything. They have no timeout, because backpressure can delay an answer for a long time.
-// A question that gets no answer rejects, which ends the round without a conclusion.
+// The questions that a pool asks a node. Each one uses only functions that OTP already has, and checks the
+// answer, because a node may answer anything. They have no timeout, because backpressure can delay an answer
+// for a long time. A question that gets no answer rejects, which ends the round without a conclusion.
 
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { type Answer, listIn, type NodeWatcher } from "../health/node-watcher.ts";
@@ -23,7 +23,10 @@ export async function call(
   return answered(await node.ask(module, name, args, Infinity));
 }
 
-/** @returns undefined if the answer cannot be read, which happens when processes have joined the group thousands of times */
+/**
+ * @returns undefined if the answer cannot be read, which happens when processes have joined the group
+ * thousands of times
+ */
 export async function membersOf(
   node: NodeWatcher,
   group: Term,
@@ -45,8 +48,8 @@ export async function hiddenNodes(node: NodeWatcher): Promise<readonly Term[]> {
 }
 
 /**
- * How many packets the node has read from a bridge, or undefined if they are not connected. `net_kernel:node_info/2` is
- * undocumented, so a future OTP may remove it.
+ * How many packets the node has read from a bridge, or undefined if they are not connected.
+ * `net_kernel:node_info/2` is undocumented, so a future OTP may remove it.
  */
 export async function packetsFrom(node: NodeWatcher, bridge: Atom): Promise<Term | undefined> {
   const answer = await call(node, "net_kernel", "node_info", bridge, atom("in"));
@@ -56,8 +59,9 @@ export async function packetsFrom(node: NodeWatcher, bridge: Atom): Promise<Term
 }
 
 /**
- * How long ago the node's operating system last received a byte from a bridge. It is `Infinity` if the node does not
- * run on Linux or the connection uses TLS. With TLS, {@link packetsFrom} already counts the parts of a message.
+ * How long ago the node's operating system last received a byte from a bridge. It is `Infinity` if the node
+ * does not run on Linux or the connection uses TLS. With TLS, {@link packetsFrom} already counts the parts of
+ * a message.
  */
 export async function msSinceData(node: NodeWatcher, bridge: Atom): Promise<number> {
   const { protocol, option, bytes, lastDataAt } = TCP_INFO;
