@@ -305,7 +305,10 @@ zone:
         "Host: isthmus-admin.bridge.svc:4390",
         `http://${pod.address}:4390/metrics`,
       ];
-      expect(await clusters.run("curl", ...scrape)).toContain("isthmus_ready 1");
+      // The file has `pool`, so the bridge is ready only once it has read the nodes' lists.
+      await expect
+        .poll(() => clusters.run("curl", ...scrape), { interval: 300 })
+        .toContain("isthmus_ready 1");
       project("one-bridge", join(folder, `one-bridge-${pod.name}`), { billing: "another-cookie" });
       await logged(bridge, "configuration reloaded");
       await bridge.stop();
