@@ -255,6 +255,7 @@ describe("the limits on shapes", () => {
       nest(4, (inner) => new TermMap([name, [field, mapOf(1, () => inner)]])),
       nest(5, (inner) => new TermMap([name, [field, mapOf(1, () => inner)]])),
     ],
+    ["keyWork", "the last byte of its allowance", longKeys(32, 8447), longKeys(32, 8448)],
     ["keyWork", "sorted keys", longKeys(33, 9000), longKeys(32, 9000)],
     [
       "keyWork",

@@ -151,3 +151,23 @@ it("the members that were ignored arrive once their group is preferred", async (
   other.prefer((group) => group === A);
   await expect.poll(count).toBe(3000);
 });
+
+it("sent() waits for changes that are being held back", async () => {
+  const { network, pg, other, standin } = await announcing();
+  pg.announce(A, Array(9000).fill(standin));
+  await expect.poll(() => network.settle().then(() => other.members(A).length)).toBe(9000);
+  network.clock.advance(1000);
+  for (let i = 0; i < 5; i++) {
+    pg.announce(A, [STRANGER]);
+    await network.settle();
+  }
+
+  let isSent = false;
+  void pg.sent().then(() => (isSent = true));
+  await network.settle();
+  expect([isSent, other.members(A).length]).toEqual([false, 9003]);
+
+  network.clock.advance(100);
+  await network.settle();
+  expect([isSent, other.members(A).length]).toEqual([true, 9005]);
+});

@@ -86,3 +86,13 @@ describe("a monitor", () => {
     expect(left.log.map(({ level }) => level)).toEqual(["error", "error"]);
   });
 });
+
+it("a monitor that another monitor's callback closes does not get that event", async () => {
+  const { left, pg } = await setup();
+  const seen: PgEvent[] = [];
+  pg.monitorScope({ onEvent: () => second.close() });
+  const second = pg.monitorScope({ onEvent: (event) => void seen.push(event) });
+
+  pg.join(A, left.table.spawn());
+  expect(seen).toEqual([]);
+});

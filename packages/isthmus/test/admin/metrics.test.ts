@@ -154,3 +154,11 @@ describe("readiness", () => {
     expect(of({ state: "stopping" }).ready).toBe(false);
   });
 });
+
+it("the metrics count abandoned calls and omitted reports", async () => {
+  const traffic = [{ ...RUNNING.bridge.traffic[0], abandoned: 1, omittedReports: 3 }];
+  const lines = await collect(new Metrics(), { ...RUNNING, bridge: { ...RUNNING.bridge, traffic } });
+
+  expect(lines).toContain('isthmus_calls_abandoned_total{from="shop",to="billing",name="orders"} 1');
+  expect(lines).toContain('isthmus_failure_reports_omitted_total{from="shop",to="billing",name="orders"} 3');
+});

@@ -1,0 +1,48 @@
+import { atom, Pid } from "@isthmus/etf";
+import { silentLogger } from "@isthmus/wire";
+import { expect, it, vi } from "vitest";
+import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { LaneBudget } from "../../src/router/flow/lane-budget.ts";
+
+const MIB = 2 ** 20;
+const SIZE = 10_000;
+
+/** The lanes to a receiver that is too slow for anybody to be paused. */
+function start() {
+  const clock = new FakeClock();
+  const warn = vi.fn();
+  const lanes = new LaneBudget({ isSlow: true }, clock, { ...silentLogger, warn });
+  const source = { peer: atom("shop@h") };
+  const direction = {
+    from: { id: "shop", nodeOf: ({ node }) => node },
+    to: { limits: { backlogs: { maxBytes: 1024 * MIB, usage: 0 }, laneBytes: 0 } },
+  };
+  const hop = { direction, source, target: { peer: atom("billing@h") } };
+
+  /** @returns whether the message may wait */
+  function send(process: number): boolean {
+    const signal = { ...hop, sender: new Pid(source.peer, process, 0, 1), size: SIZE };
+    if (lanes.refusal(signal) !== undefined) return false;
+
+    lanes.of(signal).take(SIZE, { source, sender: signal.sender, bytes: SIZE });
+    return true;
+  }
+  return { clock, warn, lanes, hop, send };
+}
+
+it("heavy processes leave room for a light one that sends messages of the same size", () => {
+  const { lanes, send } = start();
+  for (let count = 0; count < 10_000; count++) send(count % 10);
+
+  expect(lanes.bytes / MIB).toBeCloseTo(51.4, 1);
+  expect([send(0), send(10), send(10)]).toEqual([false, true, false]);
+});
+
+it("a node that is paused again and again is named every 30 seconds", () => {
+  const { clock, warn, lanes, hop } = start();
+  for (let second = 0; second <= 60; second++) {
+    lanes.logPause(hop);
+    clock.advance(1000);
+  }
+  expect(warn).toHaveBeenCalledTimes(3);
+});

@@ -1,0 +1,93 @@
+// Which failures go back to the function's node. failure-report.test.ts covers what a report contains.
+import { raise } from "@isthmus/core";
+import { atom, parseTerm, type Term, tuple } from "@isthmus/etf";
+import { expect, it, vi } from "vitest";
+import { stateOf } from "../../src/router/state-of.ts";
+import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+
+const LONG = { timeoutMs: 60_000 };
+const BAD_MATCH = parseTerm("{badmatch, secret}");
+
+/** Starts two clusters in which billing1 has a `user`, as an OTP node does, and exports `run`. */
+async function start(run: () => Term | Promise<Term>, boundary = "strict") {
+  const route = { from: "shop", to: "billing", function: "api:run/0", nodes: ROUTE.nodes };
+  const two = await startTwoClusters({ boundary, routes: [ROUTE, route] });
+  const reported: Term[] = [];
+  two.billing1.processes.expose({
+    "api:run/0": run,
+    "erlang:raise/3": (_class, reason, _stack) => reported.push(reason),
+  });
+  await two.settled();
+
+  const connection = two.clusters.bridge.node("billing").connection(atom(two.billing1.name));
+  const user = two.billing1.spawn().pid;
+  stateOf(connection).system.user = user;
+  const spawnRequest = vi.spyOn(connection.signals, "spawnRequest");
+  const groupLeadersOf = (name: string) =>
+    spawnRequest.mock.calls
+      .filter(([, , , called]) => called.function === atom(name))
+      .map(([, , pid]) => pid);
+
+  const call = (options = {}) =>
+    two.shop1.processes.erpc.call(BRIDGE, "api", "run", [], { ...LONG, ...options });
+  return Object.assign(two, { reported, user, groupLeadersOf, call });
+}
+
+it("a function and its report have their own node's group leader, and only that node gets the details", async () => {
+  await using two = await start(() => raise("error", BAD_MATCH));
+  expect(await failure(two.call())).toBe(atom("badmatch"));
+
+  await expect.poll(() => two.reported).toEqual([BAD_MATCH]);
+  expect(two.groupLeadersOf("execute_call").at(-1)).toEqual(two.user);
+  expect(two.groupLeadersOf("raise")).toEqual([two.user]);
+});
+
+it.each([
+  ["a failure that its caller gets whole", "standard", () => raise("error", BAD_MATCH)],
+  ["a deliberate exit", "strict", () => raise("exit", atom("shutdown"))],
+])("%s is not reported", async (_, boundary, run) => {
+  await using two = await start(run, boundary);
+  await failure(two.call());
+  expect(two.groupLeadersOf("raise")).toEqual([]);
+});
+
+it("a server's crash is not reported, because the server logs it itself", async () => {
+  await using two = await start(() => 1);
+  const reason = new Promise((onDown) => two.shop1.spawn().monitor(ORDERS, { onDown }));
+  await two.settled();
+
+  two.orders.exit(tuple(BAD_MATCH, parseTerm("[{m, f, 1, []}]")));
+  await reason;
+  expect(two.groupLeadersOf("raise")).toEqual([]);
+});
+
+it.each([
+  ["small", BAD_MATCH, BAD_MATCH],
+  ["large", tuple(atom("badmatch"), Buffer.alloc(2_000_000)), parseTerm("{too_large_to_report, badmatch}")],
+])("a %s failure is reported after its caller has stopped waiting", async (_, reason, expected) => {
+  let resume: (() => void) | undefined;
+  await using two = await start(async () => {
+    await new Promise<void>((resolve) => (resume = resolve));
+    return raise("error", reason);
+  });
+
+  const waiting = new AbortController();
+  const call = two.call({ signal: waiting.signal });
+  await expect.poll(() => resume).toBeDefined();
+  await two.settled();
+  waiting.abort();
+  await expect(call).rejects.toThrow();
+  await two.settled();
+
+  resume();
+  await expect.poll(() => two.reported).toEqual([expected]);
+  expect(two.clusters.log.filter(({ message }) => message === "function failed")).toMatchObject([
+    {
+      fields: {
+        node: "billing1@billing",
+        target: "api:run/0",
+        reason: expect.stringMatching(/^error badmatch/),
+      },
+    },
+  ]);
+});
