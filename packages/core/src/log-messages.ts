@@ -62,7 +62,8 @@ export const CORE_LOG = {
     advice: "Fix the listener. The logged error includes its stack trace.",
   },
   "pg member limit exceeded": {
-    meaning: "A node announced more group members than the limit allows.",
+    meaning:
+      "A node announced more group members than the limit allows. If a bridge logs this with `maxMembers: 2048`, it has ignored members of an untrusted node's groups that it does not export, which does no harm.",
     advice: "Check whether that node joins groups in a loop, or raise the limit.",
   },
   "pg message ignored": {

@@ -3,6 +3,8 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { NodeName } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
+const ADVICE = "If you know that this node belongs to the cluster, add it to discovery.hosts.";
+
 /**
  * Decides which address the bridge dials for a node. Any peer can mention any node name, so the bridge resolves only
  * host names from its configuration or from discovery. Other nodes are dialed at the address that they last connected
@@ -14,7 +16,7 @@ import type { Router } from "../router/router.ts";
  */
 export function endpointToDial(
   node: NodeName,
-  cluster: Pick<Router, "endpointOf" | "dials" | "connected" | "restricted">,
+  cluster: Pick<Router, "id" | "audit" | "endpointOf" | "dials" | "connected" | "restricted">,
 ): { readonly host: string; readonly port: number | undefined } {
   const discovered = cluster.endpointOf(node.full);
   const { host = node.host, port } = discovered ?? {};
@@ -30,6 +32,10 @@ export function endpointToDial(
   );
   const [, neighbor] = neighbors.find(([{ text }]) => cluster.dials(text)) ?? neighbors.at(-1) ?? [];
   if (neighbor !== undefined) return { host: neighbor.address, port };
+
+  // The sender gets only `noconnection`, which looks as if the node were down.
+  if (cluster.restricted !== undefined)
+    cluster.audit.logger.warn({ cluster: cluster.id, node: node.full, advice: ADVICE }, "node not dialed");
   throw new Error(
     `The bridge does not dial ${node.full}, because no known node runs on the host ${node.host}. Add ${node.full} to "hosts", or make sure that discovery finds it.`,
   );

@@ -1,6 +1,6 @@
 import { atom } from "@isthmus/etf";
 import { parseNodeName } from "@isthmus/wire";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { endpointToDial } from "../../src/connections/known-hosts.ts";
 import { mirrorName, mirrorNameProblem } from "../../src/mirror/mirror-names.ts";
 
@@ -40,8 +40,11 @@ it("dials a remote shell at the address of its host's nodes, and looks up no unk
     expect(() => hostOf(node)).toThrow("no known node runs on the host");
 });
 
-it("dials no address that an untrusted cluster has chosen", () => {
+it("dials no address that an untrusted cluster has chosen, and logs each refusal", () => {
+  const warn = vi.fn();
   const cluster = {
+    id: "partner",
+    audit: { logger: { warn } },
     endpointOf: () => undefined,
     dials: (node: string) => node === "listed@10.0.0.1",
     connected: { seen: new Map([[atom("claims@10.0.0.2"), { address: "10.0.0.66", isBridge: false }]]) },
@@ -55,4 +58,8 @@ it("dials no address that an untrusted cluster has chosen", () => {
     "10.0.0.66",
   ]);
   for (const node of ["other@10.0.0.3", "other@fd00::3"]) expect(() => hostOf(node)).toThrow("does not dial");
+  expect(warn.mock.calls).toMatchObject([
+    [{ cluster: "partner", node: "other@10.0.0.3" }, "node not dialed"],
+    [{ cluster: "partner", node: "other@fd00::3" }, "node not dialed"],
+  ]);
 });
