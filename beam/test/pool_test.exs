@@ -140,6 +140,12 @@ defmodule Isthmus.PoolTest do
              end) =~ "warming up"
     end
 
+    test "await: outlasts a failed start of watched code", %{group: group, tmp_dir: folder} do
+      File.write!(Path.join(folder, "run.sh"), "mkdir tried && exit 1; exec node '#{path()}'")
+      start_supervised!({Worker, name: group, command: ["sh", "run.sh"], cd: folder, watch: ["run.sh"], await: @long})
+      assert {:ok, _} = Worker.try_call(group, :pid, @long)
+    end
+
     test "await: fails the start with the cause", %{group: group, tmp_dir: folder} do
       causes = [
         {[command: ["no-such-program"]], ~r/no-such-program: .*not found/},
@@ -243,6 +249,17 @@ defmodule Isthmus.PoolTest do
       for _ <- 1..3, do: assert_receive({@exit, _, %{reason: {:status, 1}}})
       assert Worker.members(group) == []
       until(fn -> not running?(pid) end)
+    end
+
+    @tag :tmp_dir
+    test "a successor's pause is reset when its predecessor stops", %{group: group, tmp_dir: folder} = context do
+      command = ["sh", "-c", "mkdir lock && exec node '#{path()}'"]
+      start(context, 1, command: command, cd: folder, max_calls: 10)
+      for _ <- 1..9, do: Worker.call(group, :pid, @long)
+      for ms <- [100, 200, 400], do: assert_receive({@exit, %{pause_ms: ^ms}, _})
+
+      Worker.call(group, :pid, @long)
+      assert_receive {@exit, %{pause_ms: 100}, _}
     end
 
     test "a max_memory that a fresh program exceeds gets one warning", %{group: group} = context do
