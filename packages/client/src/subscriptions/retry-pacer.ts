@@ -42,8 +42,22 @@ export class RetryPacer {
 
   /** An outage does not slow us down, because the reloads should be quick once it is over. */
   failed(error: unknown): void {
-    if (!isIsthmusError(error) || error.code !== "LIMIT_REACHED") return;
+    if (!isIsthmusError(error)) return;
 
+    if (error.code === "LIMIT_REACHED") this.#slowDown();
+    else if (error.code === "NO_NODE" || error.code === "NO_PROCESS") this.#passTurnOn();
+  }
+
+  /** The retries for a service that is down would otherwise keep those for all other services waiting. */
+  #passTurnOn(): void {
+    const [onTurn] = this.#waiting;
+    if (onTurn === undefined || performance.now() < this.#pausedUntil) return;
+
+    this.#waiting.delete(onTurn);
+    onTurn();
+  }
+
+  #slowDown(): void {
     // Retries that were in flight together count once.
     const now = performance.now();
     if (now < this.#pausedUntil) return;

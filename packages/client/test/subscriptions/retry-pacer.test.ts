@@ -81,6 +81,25 @@ it("only a limit slows the retries down, and not for ever", () => {
   expect(turnsInOneSecond(pacer)).toBeCloseTo(50, -0.5);
 });
 
+it.each([
+  { code: "NO_NODE", isPaused: false, turns: 1 },
+  { code: "NO_PROCESS", isPaused: false, turns: 1 },
+  { code: "NO_NODE", isPaused: true, turns: 0 },
+  { code: "CALL_TIMEOUT", isPaused: false, turns: 0 },
+])(
+  "a retry that fails with $code passes on $turns turns (paused: $isPaused)",
+  ({ code, isPaused, turns }) => {
+    const pacer = new RetryPacer();
+    const onTurn = vi.fn();
+    for (let i = 0; i < 10; i++) pacer.enqueue(() => onTurn());
+    if (isPaused) pacer.failed(LIMIT);
+    onTurn.mockClear();
+
+    pacer.failed(new IsthmusError(code, "It failed."));
+    expect(onTurn).toHaveBeenCalledTimes(turns);
+  },
+);
+
 it("a subscription reloads at once, queues only to retry, and leaves the queue when it ends", async () => {
   vi.useRealTimers();
   const leave = vi.fn();
