@@ -1166,13 +1166,15 @@ defmodule Isthmus.Worker.Pool do
     if options.name, do: register(options)
     Process.send_after(self(), :tick, @tick_ms)
     watch = Watch.new(options.watch, options.cd)
+    # With `:await`, a broken pool fails the application's boot, for which one failed start is not enough.
+    edit = if Watch.complete?(watch) and !options.await, do: :written
 
     state = %{
       options: options,
       queue: Queue.new(),
       roster: %{},
       watch: watch,
-      starts: Starts.new(options, if(Watch.complete?(watch), do: :written)),
+      starts: Starts.new(options, edit),
       capacity: nil,
       stopping?: false,
       warned_of_memory?: false
@@ -2148,7 +2150,7 @@ defmodule Isthmus.Worker.Starts do
     schedule(ran(starts), %{slot | pause_ms: @min_pause_ms, predecessor: {program, reason}}, 0)
   end
 
-  def replace(starts, _program, _reason), do: starts
+  def replace(starts, program, _reason), do: hurry_successor(starts, program)
 
   @doc "Lets a program wait for its turn to get a successor."
   @spec due(t, pid, :max_calls | :max_memory) :: t
@@ -2181,9 +2183,9 @@ defmodule Isthmus.Worker.Starts do
     schedule(%{starts | last_failure: describe(starts, failure, "")}, slot, pause_ms)
   end
 
-  def failed(starts, _program, failure) do
+  def failed(starts, program, failure) do
     if failure.reason not in [{:status, 0}, :disconnected], do: Logger.error(describe(starts, failure, ""))
-    starts
+    hurry_successor(starts, program)
   end
 
   @doc "Whether waiting is pointless, given that no program is ready."
@@ -2205,6 +2207,21 @@ defmodule Isthmus.Worker.Starts do
 
   defp log_failure(starts, failure, pause_ms) do
     Logger.error(describe(starts, failure, ", and starts again in #{pause_ms} ms"))
+  end
+
+  # A successor may have failed only because its predecessor held a port or a lock. So once the predecessor
+  # stops, those failures must neither delay the next start nor make the pool count as broken.
+  @spec hurry_successor(t, pid) :: t
+  defp hurry_successor(starts, predecessor) do
+    case Enum.find(starts.slots, &match?({_, %{predecessor: {^predecessor, _}}}, &1)) do
+      {key, slot} when slot.pause_ms > @min_pause_ms ->
+        slot = %{slot | pause_ms: @min_pause_ms}
+        starts = ran(%{starts | slots: Map.delete(starts.slots, key)})
+        if is_pid(key), do: put_in(starts.slots[key], slot), else: schedule(starts, slot, 0)
+
+      _ ->
+        starts
+    end
   end
 
   defp schedule(starts, slot, ms), do: put_in(starts.slots[:erlang.start_timer(ms, self(), :start)], slot)
