@@ -13,6 +13,7 @@ import { WORKLOADS } from "./workloads.mjs";
 const CALLING_MS = 5000;
 /** When nothing has arrived over the fast line for this long, the remaining messages count as lost. */
 const SILENCE_MS = { lossLogged: 2500, otherwise: 15_000 };
+const LOSS_MESSAGES = ["signal dropped", "node disconnected", "trunk lost", "out of memory"];
 /** The heap that Node.js takes in the chart's container of 512 MiB. */
 const HEAP = "--max-old-space-size=256";
 const ERL_FLAGS =
@@ -65,6 +66,7 @@ async function measure() {
     otherNode,
     lost,
     isLossLogged: isLossLogged(),
+    loggedLosses: loggedLosses(),
     isPauseLogged: bridges.some(({ log }) => log.includes("node paused")),
     hasCrashed: bridges.some(({ child }) => hasExited(child)),
     peakMib: Math.max(...(isPlain ? nodes : bridges).map(({ child }) => peakMibOf(child))),
@@ -114,7 +116,11 @@ async function countLost(expected) {
 }
 
 function isLossLogged() {
-  return bridges.some(({ log }) => /signal dropped|node disconnected|trunk lost|out of memory/.test(log));
+  return loggedLosses().length > 0;
+}
+
+function loggedLosses() {
+  return LOSS_MESSAGES.filter((message) => bridges.some(({ log }) => log.includes(message)));
 }
 
 async function waitUntilReachable(node, kind, server) {
