@@ -9,6 +9,8 @@ import { Accounts } from "../router/flow/payer.ts";
 const ON_THE_LINE_BYTES = 16 * 1024;
 
 const ADVICE = "Raise shutdown.drain_seconds, or find out why the receiver is slow.";
+const OUTAGE_ADVICE =
+  "The trunk was not connected, so raising shutdown.drain_seconds may not help. If you can, stop a bridge only while its trunks are up.";
 
 /**
  * Logs one warning for each receiver that a closing bridge still has signals for.
@@ -32,9 +34,10 @@ export function logDiscardedSignals(
       if (isBehind) unsent.add(connection.peer, connection.backlog - connection.unsent + inStream);
     }
 
+    const advice = trunk === undefined || trunk.state === "up" ? ADVICE : OUTAGE_ADVICE;
     for (const [node, bytes] of unsent) {
       const receiver = describeReceiver(to, node);
-      logger.warn({ cluster: to.id, receiver, bytes, advice: ADVICE }, "unsent signals discarded");
+      logger.warn({ cluster: to.id, receiver, bytes, advice }, "unsent signals discarded");
     }
   }
 }
