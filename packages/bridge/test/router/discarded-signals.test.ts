@@ -7,7 +7,7 @@ import { logDiscardedSignals } from "../../src/runtime/discarded-signals.ts";
 const PEER = atom("south@trunk");
 
 /** The warnings of a bridge that stops while this much waits for another site. */
-function warningsFor(trunk: object, queues?: SignalQueues) {
+function loggedFor(trunk: object, queues?: SignalQueues) {
   const shop = {
     connections: () => [],
     usedDirection: (to) => (to.isRemote && queues ? { queues } : undefined),
@@ -21,7 +21,11 @@ function warningsFor(trunk: object, queues?: SignalQueues) {
 
   const warn = vi.fn();
   logDiscardedSignals([shop, billing], () => trunk, { warn });
-  return warn.mock.calls.map(([{ receiver, bytes }]) => `${bytes} for ${receiver}`);
+  return warn.mock.calls.map(([fields]) => fields);
+}
+
+function warningsFor(trunk: object, queues?: SignalQueues) {
+  return loggedFor(trunk, queues).map(({ receiver, bytes }) => `${bytes} for ${receiver}`);
 }
 
 it.each([
@@ -35,6 +39,13 @@ it.each([
     expect(warningsFor({ state, outgoingBytes })).toEqual(expected);
   },
 );
+
+it.each([
+  ["up", "Raise shutdown.drain_seconds"],
+  ["suspended", "The trunk was not connected"],
+])("the advice for a trunk that is %s says: %s", (state, advice) => {
+  expect(loggedFor({ state, outgoingBytes: 20_000 })[0].advice).toContain(advice);
+});
 
 it("the queues of all senders are added to the trunk's bytes", async () => {
   const queues = new SignalQueues({ fragments: new FragmentRoom(0) });
