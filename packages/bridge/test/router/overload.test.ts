@@ -190,7 +190,8 @@ it("pauses and names a node only beyond half of the budget, and keeps room for a
   expect(two.logged("node paused")).toEqual([]);
 
   for (let i = 0; i < 53; i++) sender.send(SINK, BODY);
-  const pause = { cluster: "shop", node: two.shop1.name, receiver: two.billing1.name };
+  const advice = expect.stringContaining("Send less");
+  const pause = { cluster: "shop", node: two.shop1.name, receiver: two.billing1.name, advice };
   await expect.poll(() => two.logged("node paused")).toEqual([pause]);
 
   THRESHOLDS.nodeReadBytes = USUAL.thresholds.nodeReadBytes;

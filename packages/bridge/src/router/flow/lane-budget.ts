@@ -8,6 +8,7 @@
 import type { Connection } from "@isthmus/core";
 import { type Atom, Pid } from "@isthmus/etf";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
+import { BRIDGE_LOG } from "../../log-messages.ts";
 import { OWN_SHARE } from "../../plan/options.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
@@ -242,7 +243,11 @@ export class LaneBudget {
 
     this.#pauseLoggedAt.set(source, now);
     const receiver = describeReceiver(direction.to, signal.target.peer);
-    this.#logger.warn({ cluster: direction.from.id, node: senderNodeOf(signal), receiver }, "node paused");
+    const { advice } = BRIDGE_LOG["node paused"];
+    this.#logger.warn(
+      { cluster: direction.from.id, node: senderNodeOf(signal), receiver, advice },
+      "node paused",
+    );
   }
 
   readonly #reviewPauses = (): void => {
