@@ -40,7 +40,9 @@ it("shows the version, the traffic of real nodes, and a denied call", async () =
   await page.locator("#refusals article", { hasText: "Billing.Refunds" }).first().waitFor();
   expect(await page.locator("body").textContent()).toContain(version());
 
-  const picture = await page.screenshot();
+  const { y, height } = (await page.locator("#refusals").boundingBox())!;
+  const clip = { x: 0, y: 0, width: 1120, height: y + height + 20 };
+  const picture = await page.screenshot({ fullPage: true, clip });
   if (process.env["ISTHMUS_SCREENSHOT"] !== undefined)
     writeFileSync(new URL("../../docs/console.png", import.meta.url), picture);
 });
