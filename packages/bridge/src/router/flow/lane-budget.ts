@@ -8,7 +8,6 @@
 import type { Connection } from "@isthmus/core";
 import { type Atom, Pid } from "@isthmus/etf";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
-import { BRIDGE_LOG } from "../../log-messages.ts";
 import { OWN_SHARE } from "../../plan/options.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
@@ -36,6 +35,7 @@ const LANE_BYTES = 1500;
 const FAST_RECEIVER_EXTRA = 1 / 2;
 /** A flood pauses its node many times a second, which is logged only this often. */
 const LOG_PAUSE_MS = 30_000;
+const ADVICE = "Send less at once, for example with one call at a time.";
 
 /** A signal that has to wait. */
 export interface LaneSignal extends Hop {
@@ -102,7 +102,7 @@ export class LaneBudget {
 
     const node = senderNodeOf(signal);
     const receiver = describeReceiver(signal.direction.to, signal.target.peer);
-    const reason = `A process on ${node} sends more than ${receiver} can take, so its signals are dropped. Send less at once, for example with one call at a time.`;
+    const reason = `A process on ${node} sends more than ${receiver} can take, so its signals are dropped. ${ADVICE}`;
     return { code: "BACKLOG_LIMIT", reason: queueMemory.explain(reason), heavySender: node };
   }
 
@@ -243,9 +243,8 @@ export class LaneBudget {
 
     this.#pauseLoggedAt.set(source, now);
     const receiver = describeReceiver(direction.to, signal.target.peer);
-    const { advice } = BRIDGE_LOG["node paused"];
     this.#logger.warn(
-      { cluster: direction.from.id, node: senderNodeOf(signal), receiver, advice },
+      { cluster: direction.from.id, node: senderNodeOf(signal), receiver, advice: ADVICE },
       "node paused",
     );
   }
