@@ -127,9 +127,11 @@ describe("a trunk over NATS", () => {
       },
     });
     const pair = { site: "north", peer: "south.example" } as const;
+    // A lost message can belong to a handshake, which then has to time out.
+    const limits = { keepAliveMs: 100, handshakeMs: 1000 };
     const north = startNorth(
       { servers: server.url },
-      { open: natsDialer({ servers: server.url, ...pair, load: lossy }), limits: { keepAliveMs: 100 } },
+      { open: natsDialer({ servers: server.url, ...pair, load: lossy }), limits },
     );
     await up(north, south);
     await feed(north, () => north.ledger.sent < 2000);

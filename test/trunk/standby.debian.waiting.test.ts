@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { startConsul } from "../support/consul.ts";
 import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
 import { kubernetesMissing, startKubernetes } from "../support/kubernetes.ts";
@@ -79,6 +79,11 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
     await until(flows, "calls go across");
   }, 120_000);
   afterAll(() => ends.run());
+  afterEach(({ task }) => {
+    // Only the bridges' logs say why one of them has lost the lease.
+    if (task.result?.state === "fail")
+      for (const contender of contenders) process.stdout.write(contender.process.output);
+  });
 
   async function start(number: number): Promise<Contender> {
     const way = ends.add(await startCuttingProxy(target), (one) => one.close());
