@@ -123,8 +123,8 @@ it.each(["the server", "a task"])("holds up nobody else when the answer of %s is
   );
 });
 
-it.each([1, 30])("keeps a second loss behind the DOWN that %i neighbours have caused", async (count) => {
-  await using two = await startSlowReceiver(60_000);
+/** Lets a process on billing1 monitor a server by name, and then fills the lane of the server's neighbour. */
+async function watchServerBehindBacklog(two) {
   const reports = { name: "reports", node: BRIDGE };
   const server = two.shop1.spawn({ name: "reports" });
   const watcher = two.billing1.spawn({ onMessage: (message) => void two.seen.push(message) });
@@ -133,6 +133,12 @@ it.each([1, 30])("keeps a second loss behind the DOWN that %i neighbours have ca
   watcher.send(reports, 0);
   await server.receive();
   await two.fallBehind(two.shop1.spawn(), 40);
+  return { server, watcherHere };
+}
+
+it.each([1, 30])("keeps a second loss behind the DOWN that %i neighbours have caused", async (count) => {
+  await using two = await startSlowReceiver(60_000);
+  const { server, watcherHere } = await watchServerBehindBacklog(two);
 
   const neighbours = Array.from({ length: count }, () => two.shop1.spawn());
   for (const sender of [...neighbours, server]) sender.send(watcherHere, Buffer.alloc(61_000));
@@ -146,14 +152,7 @@ it.each([1, 30])("keeps a second loss behind the DOWN that %i neighbours have ca
 
 it("charges a process nothing for waiting behind a DOWN, so that it can stop losing answers", async () => {
   await using two = await startSlowReceiver(60_000);
-  const reports = { name: "reports", node: BRIDGE };
-  const server = two.shop1.spawn({ name: "reports" });
-  const watcher = two.billing1.spawn();
-  const watcherHere = await two.give(watcher.pid);
-  watcher.monitor(reports, { onDown: () => undefined });
-  watcher.send(reports, 0);
-  await server.receive();
-  await two.fallBehind(two.shop1.spawn(), 40);
+  const { server, watcherHere } = await watchServerBehindBacklog(two);
 
   const budgetOf = vi.spyOn(two.lanes, "of");
   server.send(watcherHere, Buffer.alloc(61_000));

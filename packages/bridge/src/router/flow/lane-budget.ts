@@ -208,8 +208,8 @@ export class LaneBudget {
   /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
   #mustPause(signal: LaneSignal): boolean {
     const { laneBytes } = THRESHOLDS;
-    // Slow receivers elsewhere may have left little memory. With a margin on that too, they would get every
-    // sender in every cluster paused.
+    // The margin of a quarter does not apply to the shared memory. Otherwise, a few slow receivers that fill
+    // that memory would pause the senders in every cluster.
     const spare = Math.min(this.#freeInBudgets(signal, laneBytes) - laneBytes / 4, queueMemory.freeBytes);
     return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
   }
