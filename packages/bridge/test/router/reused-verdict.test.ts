@@ -1,4 +1,4 @@
-// The copies of one broadcast share the strict boundary's verdict. Nothing else may use that verdict.
+// The copies of one broadcast share one verdict. Nothing else may use that verdict.
 import { startPg } from "@isthmus/core";
 import { atom, parseTerm, type Term } from "@isthmus/etf";
 import { expect, it } from "vitest";
@@ -35,29 +35,54 @@ it("the verdict for one PubSub's worker does not apply to the next member of the
   expect([got, two.clusters.bridge.status().denied]).toEqual([["Open"], 2]);
 });
 
-it("the verdict does not apply to a copy that waits until after a reload", async () => {
-  await using two = await startTwoClusters({ boundary: "strict", groups: [entry("Open", ["Order"])] });
-  const got: Term[] = [];
-  const billing2 = two.clusters.node("billing2");
-  for (const node of [two.billing1, billing2])
-    startPg(node, SCOPE).join(
-      atom("Elixir.Open.Adapter"),
-      node.spawn({ onMessage: () => void got.push(node.name) }),
-    );
+/** Starts two clusters, in which billing1 has got a broadcast and the copy for billing2 is still waiting. */
+async function startWithWaitingCopy(boundary: string) {
+  const two = await startTwoClusters({ boundary, groups: [entry("Open", ["Order"])] });
+  const topicsOn = { billing1: [], billing2: [] };
+  for (const [name, topics] of Object.entries(topicsOn)) {
+    const node = two.clusters.node(name);
+    const worker = node.spawn({ onMessage: ({ elements }) => void topics.push(String(elements[1])) });
+    startPg(node, SCOPE).join(atom("Elixir.Open.Adapter"), worker);
+  }
   const { bridge } = two.clusters;
   await expect.poll(() => bridge.status().groups[0].members).toBe(2);
+
   // The copy for billing2 waits for the bridge's question about that node's own processes.
-  const { system } = bridge.node("billing").connection(atom(billing2.name)).routerState;
+  const { system } = bridge.node("billing").connection(atom("billing2@billing")).routerState;
   let answer: () => void;
   const asked = new Promise<void>((resolve) => {
     answer = resolve;
   });
   system.learn = () => asked;
-  two.shop1.spawn().send({ name: "Elixir.Open.Adapter", node: BRIDGE }, BROADCAST);
-  await expect.poll(() => got).toEqual([two.billing1.name]);
-  await bridge.reload({ routes: [ROUTE], groups: [entry("Open")] });
-  system.learn = () => undefined;
-  answer();
-  await expect.poll(() => bridge.status().denied).toBe(1);
-  expect(got).toEqual([two.billing1.name]);
+
+  const sender = two.shop1.spawn();
+  const broadcast = (message: Term) => sender.send({ name: "Elixir.Open.Adapter", node: BRIDGE }, message);
+  broadcast(BROADCAST);
+  await expect.poll(() => topicsOn).toEqual({ billing1: ["a"], billing2: [] });
+
+  const reloadAndRelease = async (group): Promise<void> => {
+    await bridge.reload({ routes: [ROUTE], groups: [group] });
+    system.learn = () => undefined;
+    answer();
+  };
+  return Object.assign(two, { topicsOn, bridge, broadcast, reloadAndRelease });
+}
+
+it("the strict boundary's verdict does not apply to a copy that waits until after a reload", async () => {
+  await using two = await startWithWaitingCopy("strict");
+  await two.reloadAndRelease(entry("Open"));
+  await expect.poll(() => two.bridge.status().denied).toBe(1);
+  expect(two.topicsOn).toEqual({ billing1: ["a"], billing2: [] });
+});
+
+it.each([
+  ["removes its topic", ["b"], ["b"]],
+  ["keeps its topic", ["a", "b"], ["a", "b"]],
+])("a waiting copy is checked again after a reload that %s", async (_, topics, expected) => {
+  await using two = await startWithWaitingCopy("standard");
+  await two.reloadAndRelease(phoenixPubSub({ ...BETWEEN, name: "Open", topics }));
+
+  two.broadcast(parseTerm(`{forward_to_local, <<"b">>, last, 'Elixir.Phoenix.PubSub'}`));
+  await expect.poll(() => two.topicsOn.billing2).toContain("b");
+  expect(two.topicsOn.billing2).toEqual(expected);
 });
