@@ -6,7 +6,9 @@ import { startTwoClusters, type TwoClusters, until } from "../support/two-cluste
 let clusters: TwoClusters;
 beforeEach(async () => {
   clusters = await startTwoClusters({
-    ...({ otpA: 25, otpB: 27, routes: [] } as const),
+    otpA: 25,
+    otpB: 27,
+    routes: [],
     bridge: {
       mirrors: [
         { from: "a", to: "b" },

@@ -9,7 +9,8 @@ const { killedA, pausedB } = NODE_FAULTS;
 
 describeFaults("two sites under load", TWO_SITES, [
   [
-    ...([25, 27] as const),
+    25,
+    27,
     [
       ...Object.values(SHORT_FAULTS),
       ...Object.values(SHORT_SITE_FAULTS),

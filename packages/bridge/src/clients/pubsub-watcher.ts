@@ -166,7 +166,7 @@ export class PubSubWatcher {
     if (!here.nodes().includes(peer.text)) return { sends: "nothing" };
 
     const site = from.isRemote ? await this.#askSite(connection) : undefined;
-    const state = site?.state ?? (workers && "flowing");
+    const state: FlowState | undefined = site?.state ?? (workers && "flowing");
     const last = this.#sources.get(connection);
     if (state === "changing") return last?.path ? last : { sends: "soon" };
     if (state !== "flowing") return { sends: "nothing" };

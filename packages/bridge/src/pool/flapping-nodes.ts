@@ -1,14 +1,14 @@
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
 import type { BridgedCluster } from "../router/cluster.ts";
-import { FORGET_MS, type Losses, nextLosses } from "./decisions/flapping.ts";
+import { type Disconnects, FORGET_MS, nextDisconnects } from "./decisions/flapping.ts";
 
 /** Remembers which of the bridge's connections keep failing, in all clusters. */
 export class FlappingNodes {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   /** By cluster and node, with the latest change last. */
-  readonly #losses = new Map<string, Losses>();
+  readonly #disconnects = new Map<string, Disconnects>();
   #anyUntil = 0;
 
   constructor(clock: Clock, onChange: () => void) {
@@ -21,21 +21,21 @@ export class FlappingNodes {
   }
 
   has(cluster: BridgedCluster, node: Atom): boolean {
-    return this.hasAny && this.#clock.now() < (this.#losses.get(keyOf(cluster, node))?.pausedUntil ?? 0);
+    return this.hasAny && this.#clock.now() < (this.#disconnects.get(keyOf(cluster, node))?.pausedUntil ?? 0);
   }
 
   record(cluster: BridgedCluster, node: Atom, type: "up" | "down"): void {
     const [key, now] = [keyOf(cluster, node), this.#clock.now()];
     const creation = cluster.connected.seen.get(node)?.creation ?? 0;
-    const losses = nextLosses(this.#losses.get(key), { type, creation, now });
-    this.#losses.delete(key);
-    for (const [oldest, { changedAt }] of this.#losses) {
+    const disconnects = nextDisconnects(this.#disconnects.get(key), { type, creation, now });
+    this.#disconnects.delete(key);
+    for (const [oldest, { changedAt }] of this.#disconnects) {
       if (now - changedAt < FORGET_MS) break;
-      this.#losses.delete(oldest);
+      this.#disconnects.delete(oldest);
     }
-    this.#losses.set(key, losses);
-    this.#anyUntil = Math.max(this.#anyUntil, losses.pausedUntil);
-    if (losses.pausedUntil > now) this.#clock.after(losses.pausedUntil - now, this.#onChange);
+    this.#disconnects.set(key, disconnects);
+    this.#anyUntil = Math.max(this.#anyUntil, disconnects.pausedUntil);
+    if (disconnects.pausedUntil > now) this.#clock.after(disconnects.pausedUntil - now, this.#onChange);
   }
 }
 

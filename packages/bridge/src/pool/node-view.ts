@@ -2,10 +2,10 @@ import type { HiddenNode, SpawnOptions, startPg } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 
 /**
- * Wraps the bridge's node so that only some peers appear connected, and a `pg` scope talks only to them. Call the
- * scope's `refresh` when a peer becomes visible.
- * @param isRegistered whether the scope registers its name. A BEAM replies by pid, so several unregistered scopes can
- * join the same scope on a BEAM, which treats them as separate peers.
+ * Wraps the bridge's node so that only some peers appear connected, and a `pg` scope talks only to them. Call
+ * the scope's `refresh` when a peer becomes visible.
+ * @param isRegistered whether the scope registers its name. A BEAM replies by pid, so several unregistered
+ * scopes can join the same scope on a BEAM, which treats them as separate peers.
  */
 export function nodeView(
   node: HiddenNode,

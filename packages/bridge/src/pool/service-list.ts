@@ -12,7 +12,9 @@ export interface ListEntry {
   readonly member?: Pid;
 }
 
-/** Keeps the bridge's memberships in a `pg` scope equal to a list of entries, and sends only the differences. */
+/**
+ * Keeps the bridge's memberships in a `pg` scope equal to a list of entries, and sends only the differences.
+ */
 export class ServiceList {
   readonly #scope: PgScope;
   readonly #process: Process;
@@ -35,13 +37,16 @@ export class ServiceList {
         [group, member],
       ]),
     );
+
     // Join before leaving, so that a group whose member changes is never empty.
     for (const [key, [group, member]] of this.#listed) {
-      if (before.delete(key)) continue;
+      if (before.has(key)) continue;
       if (member === own) scope.join(group, own);
       else scope.announce(group, [member]);
     }
-    for (const [group, member] of before.values()) {
+
+    for (const [key, [group, member]] of before) {
+      if (this.#listed.has(key)) continue;
       if (member === own) scope.leave(group, own);
       else scope.withdraw(group, [member]);
     }

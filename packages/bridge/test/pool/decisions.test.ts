@@ -8,7 +8,7 @@ import {
   step,
   UNUSED,
 } from "../../src/pool/decisions/compare.ts";
-import { nextLosses } from "../../src/pool/decisions/flapping.ts";
+import { nextDisconnects } from "../../src/pool/decisions/flapping.ts";
 import { isListed } from "../../src/pool/decisions/listing.ts";
 import { describeHolds, nextHolds } from "../../src/pool/decisions/rollout.ts";
 import { wantsSeat } from "../../src/pool/decisions/seating.ts";
@@ -166,8 +166,8 @@ it.each([
   ["possible", { timesBeaten: 2, holdsSeat: true, servesClients: true, beatenForMs: 5000 }, false],
   ["possible", { timesBeaten: 2, servesClients: true, beatenForMs: 0 }, false],
   ["impossible", { timesBeaten: 0, holdsSeat: true, servesClients: true, beatenForMs: 0 }, false],
-])("wanting the seat while delivery is %s, with %j", (delivery, facts, expected) => {
-  expect(wantsSeat({ delivery, holdsSeat: false, missesNodes: () => false, ...facts })).toBe(expected);
+])("wanting the seat while reachability is %s, with %j", (reachability, facts, expected) => {
+  expect(wantsSeat({ reachability, holdsSeat: false, missesNodes: () => false, ...facts })).toBe(expected);
 });
 
 it.each([
@@ -175,13 +175,13 @@ it.each([
   ["every two minutes", 120_000, false, [0, 0, 0, 0, 0, 0]],
   ["because the node restarts", 6000, true, [0, 0, 0, 0, 0, 0]],
 ])("the pauses after losing a connection %s", (_, everyMs, restarts, seconds) => {
-  let [losses, creation] = [undefined, 1];
+  let [disconnects, creation] = [undefined, 1];
   const pauses = seconds.map((_, i) => {
     const now = i * everyMs + 2000;
-    losses = nextLosses(losses, { type: "down", creation, now: now - 2000 });
+    disconnects = nextDisconnects(disconnects, { type: "down", creation, now: now - 2000 });
     creation += Number(restarts);
-    losses = nextLosses(losses, { type: "up", creation, now });
-    return (losses.pausedUntil - now) / 1000;
+    disconnects = nextDisconnects(disconnects, { type: "up", creation, now });
+    return (disconnects.pausedUntil - now) / 1000;
   });
   expect(pauses).toEqual(seconds);
 });

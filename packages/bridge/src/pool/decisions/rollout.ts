@@ -1,18 +1,26 @@
-// Decides whether a new bridge is held, which keeps it unready. A rollout that went on would replace the bridges that
-// still do what the new one cannot.
+// Decides whether a new bridge is held, which keeps it unready. A rollout that went on would replace the
+// bridges that still do what the new one cannot.
 //
-// A hold remembers what the other bridge did. While the server restarts, no bridge does better for a moment, but that
-// says nothing about the new bridge.
+// A hold remembers what the other bridge did. While the server restarts, no bridge does better for a moment,
+// but that says nothing about the new bridge.
 
 import { advantage, COST, type OtherEntry, type OwnEntry } from "./compare.ts";
 
-/** A hold ends if the other bridge has not done better for this long, because the server may be gone for good. */
+/**
+ * A hold ends if the other bridge has not done better for this long, because the server may be gone for good.
+ */
 const EXPIRY_MS = 10 * 60_000;
-/** The same for a calling node. Callers come and go with every deployment, and one that no bridge reaches needs none. */
+/**
+ * The same for a calling node. Callers come and go with every deployment, and one that no bridge reaches
+ * needs none.
+ */
 const CALLER_EXPIRY_MS = 10_000;
 /** A bridge has gone when no node has listed it for this long. It needs some time to reconnect. */
 const GONE_MS = 5000;
-/** The same, after all nodes that listed it have been replaced. Its discovery may find the new ones a poll later than ours. */
+/**
+ * The same, after all nodes that listed it have been replaced. Its discovery may find the new ones a poll
+ * later than ours.
+ */
 const DISCOVERY_MS = 2 * 60_000;
 const MAX_NAMED = 5;
 
@@ -42,7 +50,10 @@ export interface Rollout {
   readonly now: number;
   /** Our entries that could be beaten, each with the entries of the other bridges on all nodes. */
   readonly entries: readonly { readonly own: OwnEntry; readonly others: readonly OtherEntry[] }[];
-  /** The nodes that list us, and the other bridges on them. Without such a node, we cannot see the other bridges. */
+  /**
+   * The nodes that list us, and the other bridges on them. Without such a node, we cannot see the other
+   * bridges.
+   */
   readonly nodes: ReadonlySet<NodeId>;
   readonly bridges: ReadonlyMap<string, OtherBridge>;
   /** Whether our own configuration or discovery names a node. */

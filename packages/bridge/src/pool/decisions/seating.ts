@@ -13,11 +13,11 @@ const CLIENT_PAUSE_MS = 5000;
  * have stopped answering. `impossible` means that the scope has no nodes there, or that this bridge or the
  * other site's is stopping.
  */
-export type Delivery = "possible" | "silent" | "impossible";
+export type Reachability = "possible" | "silent" | "impossible";
 
 /** What the bridge has observed about one set of groups on one node. */
 export interface Seating {
-  readonly delivery: Delivery;
+  readonly reachability: Reachability;
   readonly holdsSeat: boolean;
   /** Whether another bridge serves more than we do. */
   readonly isOutscored: boolean;
@@ -31,8 +31,9 @@ export interface Seating {
 }
 
 export function wantsSeat(seating: Seating): boolean {
-  const { delivery, holdsSeat, isOutscored, timesBeaten, beatenForMs, servesClients, missesNodes } = seating;
-  if (delivery === "impossible" || (delivery === "silent" && isOutscored)) return false;
+  const { reachability, holdsSeat, isOutscored, timesBeaten, beatenForMs, servesClients, missesNodes } =
+    seating;
+  if (reachability === "impossible" || (reachability === "silent" && isOutscored)) return false;
   if (holdsSeat && servesClients && beatenForMs < CLIENT_PAUSE_MS) return true;
 
   // Bridges learn of a new subscriber at slightly different times, which is no reason to move a seat.

@@ -77,9 +77,10 @@ export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation |
   });
 
   return () => {
-    const isDraining = (): boolean =>
-      asked.some(({ other }) => other !== undefined && stateOf(other).flowControl.isDraining);
-    return isConfirmed ? undefined : waitForAnswer(context, answers, isDraining());
+    if (isConfirmed) return undefined;
+
+    const progress = asked.map(({ other }) => other && stateOf(other).flowControl.measureProgress());
+    return waitForAnswer(context, answers, progress.includes(true));
   };
 }
 
@@ -102,8 +103,8 @@ async function confirmOnBridge({ clock }: RouterContext, cluster: BridgedCluster
  * backlog, we pause the senders instead of dropping signals. That must be checked again and again, because
  * the answer may have to come over a connection that is paused for the same reason.
  */
-export function waitForAnswer({ clock }: RouterContext, answer: Promise<unknown>, isDraining: boolean): Wait {
-  return isDraining
+export function waitForAnswer({ clock }: RouterContext, answer: Promise<unknown>, isReading: boolean): Wait {
+  return isReading
     ? { reason: "backlog", until: atMost(clock, CHECK_MS, answer) }
     : { reason: "node", until: answer };
 }
