@@ -3,9 +3,9 @@
 import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { startEpmdServer } from "@isthmus/epmd-client";
+import { freePort } from "../support/free-port.ts";
 import { atom, connectRaw, elements, int, type RawPeer, ref, split, tuple } from "../support/raw-peer.ts";
 import type { Misbehaviour, Place } from "./misbehaviours.ts";
 import { Others } from "./others.ts";
@@ -183,16 +183,6 @@ async function ask(peer: RawPeer, what: Buffer, number: number): Promise<Buffer>
   peer.send(tuple(int(6), peer.pid(1), atom(""), atom("desk")), call);
   const frame = await peer.take((one) => one.includes(tag));
   return elements(split(frame).body!)[1]!;
-}
-
-/** A TCP port that was free a moment ago. */
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, HOST);
-  await once(server, "listening");
-  const { port } = server.address() as { port: number };
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 function peakOf(pid: number): number {
