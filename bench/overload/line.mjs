@@ -14,6 +14,19 @@ function start(command, args, env) {
   return child;
 }
 
+export function hasExited({ exitCode, signalCode }) {
+  return exitCode !== null || signalCode !== null;
+}
+
+/** Waits for the programs to exit. Otherwise their CPU time would be reported as that of other programs. */
+export async function stopAll() {
+  for (const child of children.toReversed()) {
+    if (hasExited(child)) continue;
+    child.removeAllListeners("exit").kill("SIGKILL");
+    await once(child, "exit");
+  }
+}
+
 async function startNamespace() {
   const holder = start("unshare", ["--net", "sh", "-ec", "ip link set lo up; echo ready; exec cat"]);
   await Promise.race([once(holder.stdout, "data"), once(holder, "exit")]);

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startLine } from "./line.mjs";
+import { hasExited, startLine, stopAll } from "./line.mjs";
 import { WORKLOADS } from "./workloads.mjs";
 
 /** How long the bystanders start new calls. */
@@ -42,6 +42,7 @@ await billing[0].ask("{subscribe, billing1}");
 const bridges = isPlain ? [] : ["south", "north"].slice(-sites).map(startBridge);
 
 console.log(JSON.stringify(await measure()));
+await stopAll();
 process.exit();
 
 async function measure() {
@@ -212,10 +213,6 @@ function configurationOf(site) {
     groups: [{ from: "shop", to: "billing", phoenix_pubsub: "Bench", topics: ["orders"] }],
     trunk: sites === 2 ? trunks[site] : undefined,
   };
-}
-
-function hasExited({ exitCode, signalCode }) {
-  return exitCode !== null || signalCode !== null;
 }
 
 function peakMibOf(child) {
