@@ -57,7 +57,8 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
       target = Number(new URL(consul.url).port);
       const token = await consul.tokenWith('key_prefix "isthmus/lease/" { policy = "write" }');
       writeFileSync(join(folder, "token"), token, { mode: 0o400 });
-      keys = { ttl_seconds: 1, token: { file: "token" } };
+      // A lease of one second ends if no renewal succeeds for 670 ms, which would make this a test of timing.
+      keys = { ttl_seconds: 3, token: { file: "token" } };
     } else if (lease === "kubernetes") {
       const kubernetes = ends.add(await startKubernetes(), (one) => one.remove());
       target = kubernetes.port;
