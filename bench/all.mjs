@@ -48,7 +48,7 @@ console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
 
 /** Runs a program and returns its output, or undefined if it fails. */
 function run(command, ...args) {
-  const options = { cwd: root, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 600_000 };
+  const options = { cwd: root, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 1_200_000 };
   const { status, stdout } = spawnSync(command, args, options);
   return status === 0 ? stdout.trim() : undefined;
 }
