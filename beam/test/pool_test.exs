@@ -273,6 +273,31 @@ defmodule Isthmus.PoolTest do
       assert [_, _] = String.split(log, "max_memory is 512 bytes")
     end
 
+    @tag :tmp_dir
+    test "stopping a program that is still starting logs only its own output", %{group: group, tmp_dir: folder} do
+      command = ["sh", "-c", "echo loading; touch started; exec sleep 600"]
+
+      log =
+        capture_log([level: :info], fn ->
+          start_supervised!({Worker, name: group, command: command, cd: folder, pool_size: 1, id: 1})
+          until(fn -> File.exists?(Path.join(folder, "started")) end)
+          stop_supervised!(1)
+        end)
+
+      assert log =~ "loading"
+      refute log =~ "Terminated"
+    end
+
+    test "a program that a signal kills is logged with that signal's name", %{group: group} do
+      log =
+        capture_log([level: :error], fn ->
+          start_supervised!({Worker, name: group, command: ["sh", "-c", "kill -KILL $$"], pool_size: 1})
+          assert_receive {@exit, _, %{reason: {:status, 137}}}
+        end)
+
+      assert log =~ ~r/stopped \(status 137\).*SIGKILL/s
+    end
+
     test "stopping sends SIGTERM although calls are still queued", %{group: group} = context do
       start(context, 1, limits: ~s({"concurrency": 1}), shutdown: :infinity)
       Worker.call(group, :listen, @long)

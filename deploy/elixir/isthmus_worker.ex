@@ -548,6 +548,7 @@ defmodule Isthmus.Worker.Command do
   # because a process that has lost its parent cannot be traced to us. It prefers /proc, since slim images have no `ps`.
   #
   # The shell prints the status, because the port would not report it while any process still holds the output.
+  # `wait` would print "Terminated" after our own SIGTERM, so it is silenced, and we name the signals of a crash instead.
   @script """
   seconds=$1 folder=$2; shift 2
   exec 3<&0
@@ -584,7 +585,8 @@ defmodule Isthmus.Worker.Command do
     finish
   } <&3 >/dev/null 2>&1 &
   exec 3<&-
-  wait $program; status=$?
+  wait $program 2>/dev/null; status=$?
+  case $status in 134 | 137 | 139) echo "Killed by SIG$(kill -l $status)" ;; esac
   kill -TERM -$$
   echo "#{@exited}$status"
   """
