@@ -377,6 +377,8 @@ describe("a policy", () => {
     clusters = await start();
     await near(`process_flag(trap_exit, true), W = gen_server:call(${ORDERS}, {spawn_worker}), link(W),
       M = erlang:monitor(process, W), N = erlang:monitor(process, ${ORDERS})`);
+    // This call follows the link and the monitors, so they have arrived before the reload.
+    await near(`gen_server:call(${ORDERS}, {add, 1, 2})`);
     await clusters.bridge.reload({
       routes: [{ from: "a", to: "b", name: "orders", as: "new_orders", nodes: ["b1@127.0.0.1"] }],
       policy: [{ action: "deny", from: ["a"], pid: true, operations: ["call"] }],
@@ -386,7 +388,7 @@ describe("a policy", () => {
     expect(await near("catch gen_server:call(W, x, 60000)")).toMatch(/^\{'EXIT',\{noproc,/);
     const relations = clusters.bridge.status().relations;
     // a monitor of a name that is no longer exported can be taken back
-    expect(await near("erlang:demonitor(N)")).toBe("true");
+    expect(await near("erlang:demonitor(N, [info])")).toBe("true");
     await until(() => clusters.bridge.status().relations === relations - 1, "the monitor has ended");
     expect(
       await near(`W ! {stop, done}, [receive {'EXIT', W, L} -> L after 5000 -> nothing end,
