@@ -14,8 +14,11 @@ const HEAP_WEIGHT = 2;
 const RESERVE_BYTES = 8 * 1024 * 1024;
 /** With only this part of the limit free, senders get less than their budgets allow. */
 const NEARLY_FULL = 1 / 8;
-/** The size of an atom with its entry in the atom table, and of a reference to it. */
-const ATOM_BYTES = { object: 300, character: 2, reference: 8 };
+/**
+ * The size of an atom with its entry in the atom table, and of a reference to it. An atom also keeps its
+ * encoded form once any connection has sent it.
+ */
+const ATOM_BYTES = { object: 600, character: 2, reference: 8 };
 
 /** The memory that objects of this total size take from the limit. */
 export function onHeap(bytes: number): number {

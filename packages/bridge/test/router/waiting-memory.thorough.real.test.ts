@@ -1,4 +1,6 @@
 // Compares the memory that the bridge counts for waiting signals with what the process really holds.
+// It needs a process of its own, because unit tests share the atom table, which takes megabytes at once
+// when it grows.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { atom, type Pid, type Term, tuple } from "@isthmus/etf";
@@ -66,13 +68,20 @@ it.each([
   },
 );
 
-it.each(["one process", "short-lived processes"])("counts the new atoms in casts of %s", async (who) => {
+// The sender has encoded these atoms, as the bridge does when a broadcast also has a fast receiver.
+it.each([
+  { who: "one process", characters: 20 },
+  { who: "one process", characters: 200 },
+  { who: "short-lived processes", characters: 200 },
+])("counts new atoms of $characters characters in casts of $who", async ({ who, characters }) => {
   const count = 300;
   await using two = await startSlowReceiver();
   const feed = two.shop1.spawn();
   const send = async (batch: string, messages: number): Promise<void> => {
     for (let i = 0; i < messages; i++) {
-      const atoms = Array.from({ length: 50 }, (_, n) => internWeakly(`${batch} ${i} ${n}`.padEnd(200, who)));
+      const atoms = Array.from({ length: 50 }, (_, n) =>
+        internWeakly(`${batch} ${i} ${n}`.padEnd(characters, who)),
+      );
       (who === "one process" ? feed : two.shop1.spawn()).send(SINK, atoms);
       if (i % 5 === 0) await two.read();
     }
