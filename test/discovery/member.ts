@@ -25,7 +25,8 @@ export class Member {
   readonly #child: OwnedProcess;
 
   static async start(host: NetworkHost, options: MemberOptions): Promise<Member> {
-    const args = ["--conditions=@isthmus/source", "--import", LOADER, PROGRAM, JSON.stringify(options)];
+    // It uses the built packages, because compiling their sources would take much of a test's patience.
+    const args = ["--import", LOADER, PROGRAM, JSON.stringify(options)];
     return new Member(await host.start(`${options.strategy} of ${options.name}`, process.execPath, args));
   }
 
