@@ -65,7 +65,8 @@ export class OwnedProcess {
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.running) process.kill(this.pid, signal);
+    // `process.kill` would throw for a child that has ended, but whose `exit` event is still to come.
+    this.#child.kill(signal);
   }
 
   /** Sends SIGSTOP and waits until all threads have stopped, because some keep running briefly after the signal. */
