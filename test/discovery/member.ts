@@ -25,7 +25,7 @@ export class Member {
   readonly #child: OwnedProcess;
 
   static async start(host: NetworkHost, options: MemberOptions): Promise<Member> {
-    // It uses the built packages, because compiling their sources would take much of a test's patience.
+    // The member imports the built packages, because compiling their sources could make a test time out.
     const args = ["--import", LOADER, PROGRAM, JSON.stringify(options)];
     return new Member(await host.start(`${options.strategy} of ${options.name}`, process.execPath, args));
   }

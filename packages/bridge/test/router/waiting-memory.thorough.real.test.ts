@@ -1,6 +1,6 @@
 // Compares the memory that the bridge counts for waiting signals with what the process really holds.
-// It needs a process of its own, because unit tests share the atom table, which takes megabytes at once
-// when it grows.
+// This file needs its own process. Unit tests share one atom table, and if that large table grew during a
+// measurement, it would add megabytes to the result.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { atom, type Pid, type Term, tuple } from "@isthmus/etf";

@@ -15,8 +15,8 @@ const RESERVE_BYTES = 8 * 1024 * 1024;
 /** With only this part of the limit free, senders get less than their budgets allow. */
 const NEARLY_FULL = 1 / 8;
 /**
- * The size of an atom with its entry in the atom table, and of a reference to it. An atom also keeps its
- * encoded form once any connection has sent it.
+ * The heap bytes for each atom, for each character of its text, and for each reference to it. `object`
+ * includes the atom's entry in the atom table, and the buffer that an atom keeps once it has been sent.
  */
 const ATOM_BYTES = { object: 600, character: 2, reference: 8 };
 
