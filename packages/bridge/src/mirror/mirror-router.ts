@@ -59,9 +59,12 @@ export class MirrorRouter implements SignalRouter {
     // The node may have restarted while its mirror was stopping.
     if (other?.peerCreation !== this.#creation) return;
     const drained = this.#cluster.direction(cluster).queues.drained(connection);
-    void untilRead(cluster, other, drained, this.#clock).then(
-      () => back.connection(node) === other && back.disconnect(node.text),
-    );
+    void untilRead(cluster, other, drained, this.#clock).then(() => {
+      // If the node has gone, its mirror is stopping, and closes the connection once its last signals have
+      // been read. Closing it here would let later signals overtake those that were written just now.
+      const isGone = this.#cluster.creationOf(connection.peer) !== connection.peerCreation;
+      if (!isGone && back.connection(node) === other) back.disconnect(node.text);
+    });
   }
 
   writable(connection: Connection): void {

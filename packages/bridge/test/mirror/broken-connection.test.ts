@@ -94,3 +94,29 @@ it("a call fails if its answer is dropped at a mirror that has started after the
 
   expect((await caller.receive<Tuple>()).elements.at(-1)).toBe(atom("system_limit"));
 });
+
+it("the mirror of a node that has gone keeps its connections until nothing more is sent on them", async () => {
+  await using all = new Loopback();
+  const bridge = await all.bridge(["shop", "billing"], {
+    mirrors: [
+      { from: "shop", to: "billing", as: "{name}_m@127.0.0.1" },
+      { from: "billing", to: "shop", as: "{name}_m@127.0.0.1" },
+    ],
+  });
+  const shop1 = await all.node("shop", "shop1@127.0.0.1");
+  const billing1 = await all.node("billing", BILLING);
+  await all.node("billing", "billing2@127.0.0.1");
+  await expect.poll(() => shop1.nodes()).toHaveLength(3);
+  await expect.poll(() => billing1.nodes()).toHaveLength(2);
+  const mirrorsAtClosing = new Promise((resolve) => {
+    billing1.onNodeEvent(({ type }) => type === "down" && resolve(bridge.router("billing").mirrors.size));
+  });
+
+  // One connection of shop1 stays open without an answer, so its mirror has to wait for more signals.
+  shop1.connection(atom("billing2_m@127.0.0.1"))!.pause();
+  shop1.disconnect(bridgeIn("shop"));
+  await expect.poll(() => bridge.node("shop").nodes()).toEqual([]);
+  shop1.disconnect(MIRROR);
+
+  expect(await mirrorsAtClosing).toBe(0);
+});
