@@ -33,6 +33,18 @@ const SCENARIOS = {
   // A drop breaks the receiver's link too.
   "server links; caller sends to pid, is refused; caller sends to pid":
     "server's link ends: system_limit; server gets a message",
+  // A message is lost after it has waited. A DOWN or exit signal that was queued meanwhile moves up to its place.
+  "caller monitors pid; server sends, waits; server sends; server exits; oldest is dropped":
+    "caller's monitor ends: system_limit; caller gets a message",
+  "caller monitors name; server sends, waits; server sends; server sends, is refused; oldest is dropped":
+    "caller's monitor ends: system_limit; caller gets a message",
+  "mirrors: caller links; server sends, waits; server sends; caller sends to pid, is refused; oldest is dropped":
+    "caller's link ends: system_limit; caller gets a message",
+  "sites: caller monitors pid; server sends, waits; server sends; server's node disconnects; oldest is dropped":
+    "caller's monitor ends: system_limit; caller gets a message",
+  // The same holds for the second exit signal of a link that the sender has made.
+  "trusted: caller links, waits; server links; oldest goes on; server sends, waits; server sends; caller sends to pid, is refused; oldest is dropped":
+    "server's link ends: system_limit; caller's link ends: system_limit; caller gets a message",
   // Both processes link, and a drop breaks the first link while the second request waits.
   "trusted: caller links, waits; server links; server sends, is refused":
     "caller's link ends: system_limit; server's link ends: system_limit",

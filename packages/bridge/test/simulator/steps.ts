@@ -61,6 +61,7 @@ const RARE: Record<string, Action> = {
   "server unlinks": { act: ({ server, callerPid }) => server.unlink(callerPid) },
   "server sends much": { act: ({ server, callerPid }) => sized(server, "huge", callerPid), fates: ["waits"] },
   "server exits for good": { act: (stage) => stage.exitServer(false) },
+  "oldest is dropped": { act: (stage) => stage.dropOldest() },
   "caller's node reads slowly": { act: (stage) => stage.slowDown(stage.caller) },
   "caller's node disconnects": { act: (stage) => stage.disconnect(stage.caller) },
   "server's node disconnects": { act: (stage) => stage.disconnect(stage.server) },
@@ -154,7 +155,7 @@ export function* sequences(length: number, setting: readonly string[], isWide: b
 
 function isUseful(before: readonly Step[], { text, actor }: Step): boolean {
   const count = (part: string) => before.filter((one) => one.text.includes(part)).length;
-  const waiting = count("waits") - count("goes on");
+  const waiting = count("waits") - count("goes on") - count("is dropped");
   if (text.startsWith("oldest")) return waiting > 0;
   if (text.startsWith("newest")) return waiting > 1;
   if (count(`${actor} exits`) > 0) return false;
