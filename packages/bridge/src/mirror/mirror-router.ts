@@ -46,8 +46,9 @@ export class MirrorRouter implements SignalRouter {
   }
 
   /**
-   * Two nodes that are mirrored into each other's clusters talk over two connections, one in each cluster. When one
-   * connection closes, this method delivers the signals that are still queued, and then closes the other connection.
+   * Two nodes that are mirrored into each other's clusters talk over two connections, one in each cluster.
+   * When one connection closes, this method delivers the signals that are still queued. It then closes the
+   * other connection, unless the node has gone and its mirror is about to do that.
    */
   down(connection: Connection): void {
     this.#cluster.down(connection);

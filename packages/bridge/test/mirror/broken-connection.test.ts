@@ -118,5 +118,6 @@ it("the mirror of a node that has gone keeps its connections until nothing more 
   await expect.poll(() => bridge.node("shop").nodes()).toEqual([]);
   shop1.disconnect(MIRROR);
 
+  // The bridge lists a mirror for as long as it sends signals through it.
   expect(await mirrorsAtClosing).toBe(0);
 });

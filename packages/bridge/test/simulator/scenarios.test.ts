@@ -45,6 +45,9 @@ const SCENARIOS = {
   // The same holds for the second exit signal of a link that the sender has made.
   "trusted: caller links, waits; server links; oldest goes on; server sends, waits; server sends; caller sends to pid, is refused; oldest is dropped":
     "server's link ends: system_limit; caller's link ends: system_limit; caller gets a message",
+  // The DOWN of a call to a name stays behind the answer, because another process may have lost the message.
+  "bystander sends, waits; caller calls, answer waits; server exits; oldest is dropped":
+    "caller's call ends: answered",
   // Both processes link, and a drop breaks the first link while the second request waits.
   "trusted: caller links, waits; server links; server sends, is refused":
     "caller's link ends: system_limit; server's link ends: system_limit",
