@@ -45,7 +45,8 @@ export async function retire(retiring: Retiring): Promise<void> {
     Promise.all(arrived).then(() => to.direction(from).queues.drained(connection)),
   );
   const confirmations = retiring.outgoing().map(async (one) => {
-    await from.confirmed(one);
+    // A trunk stays open and is never quiet, so only a mirror's connections need more than one round.
+    await (from.isRemote ? from.confirmed(one) : confirmAll(from, one));
     retiring.onConfirmed?.(one);
   });
   const confirmed = whileProgressing(retiring, Promise.all(confirmations));
@@ -64,18 +65,22 @@ export function untilRead(
   drained: Promise<void>,
   clock: Clock,
 ): Promise<unknown> {
+  const read = drained.then(() => confirmAll(cluster, connection));
+  return atMost(clock, MAX_WAIT_MS, read);
+}
+
+/**
+ * The bridge may write more while a barrier is in flight, such as the DOWN of a monitor that it refuses. So
+ * this repeats until nothing new was written. The number of rounds is limited, because a node may never stop
+ * sending.
+ */
+async function confirmAll(cluster: BridgedCluster, connection: Connection): Promise<void> {
   const written = (): number => connection.sent + connection.backlog;
-  const read = async (): Promise<void> => {
-    await drained;
-    // The bridge may write more while a barrier is in flight, so repeat until nothing new was written. The number of
-    // rounds is limited, because a node may never stop sending.
-    for (let round = 0, before = -1; round < CONFIRM_ROUNDS && written() !== before; round++) {
-      const answer = cluster.confirmed(connection);
-      before = written();
-      await answer;
-    }
-  };
-  return atMost(clock, MAX_WAIT_MS, read());
+  for (let round = 0, before = -1; round < CONFIRM_ROUNDS && written() !== before; round++) {
+    const answer = cluster.confirmed(connection);
+    before = written();
+    await answer;
+  }
 }
 
 /**
