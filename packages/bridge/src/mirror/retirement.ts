@@ -45,7 +45,7 @@ export async function retire(retiring: Retiring): Promise<void> {
     Promise.all(arrived).then(() => to.direction(from).queues.drained(connection)),
   );
   const confirmations = retiring.outgoing().map(async (one) => {
-    // A trunk stays open and is never quiet, so only a mirror's connections need more than one round.
+    // Other nodes keep writing to a trunk, so repeating the barrier there would only add delay.
     await (from.isRemote ? from.confirmed(one) : confirmAll(from, one));
     retiring.onConfirmed?.(one);
   });
@@ -70,9 +70,9 @@ export function untilRead(
 }
 
 /**
- * The bridge may write more while a barrier is in flight, such as the DOWN of a monitor that it refuses. So
- * this repeats until nothing new was written. The number of rounds is limited, because a node may never stop
- * sending.
+ * Waits until the peer has read everything. A barrier confirms only what was written before it, so this sends
+ * another one if more was written meanwhile. The number of barriers is limited, because the writing may
+ * never stop.
  */
 async function confirmAll(cluster: BridgedCluster, connection: Connection): Promise<void> {
   const written = (): number => connection.sent + connection.backlog;

@@ -1,13 +1,9 @@
 // A queued DOWN moves up when an earlier message is lost. The simulator's scenarios cover the usual cases.
+import { OP } from "@isthmus/core/channel";
 import { atom, encode, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { startTwoClusters } from "./two-clusters.ts";
 
-/** Control messages of the distribution protocol. */
-const SEND_SENDER = 22;
-const PAYLOAD_MONITOR_P_EXIT = 28;
-const SPAWN_REQUEST = 29;
-const SPAWN_REPLY = 31;
 /** The flag of a spawn reply that confirms the monitor. */
 const MONITORED = 2;
 
@@ -29,7 +25,7 @@ it("a DOWN does not move ahead of its spawn reply, which would make a BEAM close
   const callee = await two.clusters.raw("billing", "raw2");
   const [parent, child] = [caller.pid(5), callee.pid(6)];
   const [ref, run] = [caller.reference(1, 2, 3), tuple(atom("jobs"), atom("run"), 0)];
-  caller.send(tuple(SPAWN_REQUEST, ref, parent, parent, run, [atom("monitor")]), encode([]));
+  caller.send(tuple(OP.SPAWN_REQUEST, ref, parent, parent, run, [atom("monitor")]), encode([]));
   const [, refThere, parentThere] = (await callee.next()).control.elements;
   expect(two.relations).toBe(1);
 
@@ -37,10 +33,10 @@ it("a DOWN does not move ahead of its spawn reply, which would make a BEAM close
   const billing = two.clusters.bridge.router("billing");
   let release: () => void;
   billing.settling = new Promise<void>((resolve) => (release = resolve));
-  callee.send(tuple(SEND_SENDER, child, parentThere), encode(atom("first")));
-  callee.send(tuple(SEND_SENDER, child, parentThere), encode(Buffer.alloc(200_000)));
-  callee.send(tuple(SPAWN_REPLY, refThere, parentThere, MONITORED, child));
-  callee.send(tuple(PAYLOAD_MONITOR_P_EXIT, child, parentThere, refThere), encode(atom("normal")));
+  callee.send(tuple(OP.SEND_SENDER, child, parentThere), encode(atom("first")));
+  callee.send(tuple(OP.SEND_SENDER, child, parentThere), encode(Buffer.alloc(200_000)));
+  callee.send(tuple(OP.SPAWN_REPLY, refThere, parentThere, MONITORED, child));
+  callee.send(tuple(OP.PAYLOAD_MONITOR_P_EXIT, child, parentThere, refThere), encode(atom("normal")));
   // The monitor is no longer counted once its DOWN is queued.
   await expect.poll(() => two.relations).toBe(0);
   billing.settling = undefined;
@@ -48,8 +44,8 @@ it("a DOWN does not move ahead of its spawn reply, which would make a BEAM close
 
   const signals = [await caller.next(), await caller.next(), await caller.next()];
   expect(signals.map(({ control, body }) => [control.elements[0], body])).toEqual([
-    [SEND_SENDER, atom("first")],
-    [SPAWN_REPLY, undefined],
-    [PAYLOAD_MONITOR_P_EXIT, atom("system_limit")],
+    [OP.SEND_SENDER, atom("first")],
+    [OP.SPAWN_REPLY, undefined],
+    [OP.PAYLOAD_MONITOR_P_EXIT, atom("system_limit")],
   ]);
 });
