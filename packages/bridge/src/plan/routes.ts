@@ -99,9 +99,12 @@ function exportsTo(
 ): PlannedExports {
   const names = new Map<string, NameExport & { targets: NameTarget[] }>();
   const functions = new Map<string, FunctionExport & { targets: Target[] }>();
+  let target: Target | undefined;
   for (const [i, route] of routes) {
     onStep?.();
-    const target = targetOf(entryId("routes", route, i), route, bridges);
+    const id = entryId("routes", route, i);
+    // The functions of one list follow each other, and share their target.
+    if (target?.id !== id) target = targetOf(id, route, bridges);
     if (route.function === undefined) {
       const label = route.as ?? route.name;
       const as = registeredName(label);
@@ -149,7 +152,7 @@ export function ruleId(rule: PolicyRule, index: number): string {
   return rule.id ?? entryId("policy", rule, index);
 }
 
-/** The functions that an `allow` rule exports. A rule without `nodes` exports nothing, and only allows calls to mirrors. */
+/** The functions that an `allow` rule exports. A rule without `nodes` applies to what routes and mirrors export. */
 function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
   const { mode, rpc = [], to: [to] = [] } = rule;
   if (mode === "log" || to === undefined || to === from) return [];

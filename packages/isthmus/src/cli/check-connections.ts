@@ -150,8 +150,10 @@ function unmatchedPatterns(
     nodes
       .filter((text) => text.includes("*"))
       .flatMap((text) => look(`${where}.nodes`, [to ?? all].flat(), text, true));
+  // The functions of one list have the same id and the same nodes.
+  const routesById = new Map(routes.map((route, index) => [entryId("routes", route, index), route]));
   return [
-    ...routes.flatMap((route, index) => targets(entryId("routes", route, index), route)),
+    ...[...routesById].flatMap(([id, route]) => targets(id, route)),
     ...mirrors.flatMap((mirror, index) => targets(`mirrors[${index}]`, mirror)),
     ...policy.flatMap((rule, index) => {
       const id = ruleId(rule, index);

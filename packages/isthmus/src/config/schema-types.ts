@@ -220,6 +220,15 @@ export function withoutUndefined<T extends object>(fields: T): Given<T> {
   ) as unknown as Given<T>;
 }
 
+/**
+ * Like {@link withoutUndefined}, but it does not compile if a field is not one of `Options`. TypeScript checks
+ * that only for fields that are written out, so a key of the file could pass through a spread and do nothing.
+ */
+export function fieldsOf<Options>() {
+  return <T extends object>(fields: T & Record<Exclude<keyof T, keyof Options>, never>): Given<T> =>
+    withoutUndefined<T>(fields);
+}
+
 /** Turns `{ confirm_ms: 1 }` into `{ confirmMs: 1 }`. */
 export function camelCased(record: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(

@@ -6,7 +6,7 @@ import type { HeapRoom } from "./heap-room.ts";
 import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } from "./yaml-syntax.ts";
 
 /** The most values that a file may have once its aliases are expanded. */
-const MAX_VALUES = 1_000_000;
+export const MAX_VALUES = 1_000_000;
 /**
  * A long string counts as several values towards `MAX_VALUES`, one for every `CHARACTERS_PER_VALUE` characters. The
  * reason is that the whole string is processed again for each alias that refers to it.

@@ -10,6 +10,7 @@ import {
   startBridge,
   type TakeoverOptions,
 } from "@isthmus/bridge";
+import { entryId } from "@isthmus/bridge/internal";
 import { boundedLogger, type Clock, type Logger, systemClock } from "@isthmus/wire";
 import { TURN_MS } from "@isthmus/wire/internal";
 import { problemsOf } from "../admin/problems.ts";
@@ -86,7 +87,7 @@ function summaryOf({
 }: BridgeConfig): Readonly<Record<string, unknown>> {
   const more = { mirrors: mirrors.length, groups: groups.length, rules: policy.length };
   return {
-    routes: routes.length,
+    routes: new Set(routes.map((route, i) => entryId("routes", route, i))).size,
     ...Object.fromEntries(Object.entries(more).filter(([, count]) => count > 0)),
     boundary,
   };

@@ -1,0 +1,70 @@
+// A route in the file may list several functions, whereas a route in the bridge's options has one. So a list
+// becomes one route for each function, and cannot export anything that those routes would not. They all keep
+// the list's `position`, from which the bridge learns that they share their limits (see `entryId`).
+
+import type { AnyRouteOptions, FunctionRouteOptions, OptionProblem, RouteOptions } from "@isthmus/bridge";
+import { groupBy } from "@isthmus/bridge/internal";
+import type { OptionPath } from "@isthmus/wire";
+import type { ConfigReader } from "./reader.ts";
+import type { WrittenRoute } from "./routing.ts";
+import { pathInFile } from "./this-site.ts";
+import { MAX_VALUES } from "./yaml-tree.ts";
+
+/** `position` is the route's index in the file, and `item` is the function's index in its list. */
+type PlacedRoute = AnyRouteOptions & { readonly position?: number; readonly item?: number };
+
+export function oneFunctionEach(reader: ConfigReader, written: readonly WrittenRoute[]): PlacedRoute[] {
+  const routes: PlacedRoute[] = [];
+  let copiedValues = 0;
+
+  for (const [i, { function: functions = [undefined], position = i, ...keys }] of written.entries()) {
+    copiedValues += (functions.length - 1) * Object.values(keys).flat().length;
+    if (copiedValues > MAX_VALUES) {
+      const message = `has too many entries. With a route's other keys counted once for each of its functions, the file has more than ${MAX_VALUES} values, which is the limit.`;
+      reader.add(["routes", position, "function"], message, "key");
+      return [];
+    }
+
+    for (const [item, name] of functions.entries()) {
+      reader.yaml.room.step();
+      const route: Omit<WrittenRoute, "function" | "name" | "as"> = {
+        ...keys,
+        ...(position !== routes.length && { position }),
+        ...(functions.length > 1 && { item }),
+      };
+      // The bridge's check refuses a route that has both `name` and `function`, or neither.
+      routes.push(
+        name === undefined ? (route as RouteOptions) : ({ ...route, function: name } as FunctionRouteOptions),
+      );
+    }
+  }
+  return routes;
+}
+
+/**
+ * Gives the problems of the bridge's options the indexes that their entries have in the file. A problem that
+ * all functions of a list share is reported once, and any other problem points at its function.
+ */
+export function problemsInFile(
+  problems: readonly OptionProblem[],
+  options: { readonly routes: readonly PlacedRoute[] },
+): OptionProblem[] {
+  const lengths = new Map(options.routes.map(({ position, item = 0 }, i) => [position ?? i, item + 1]));
+  const itemOf = ([list, index]: OptionPath): number | undefined =>
+    list === "routes" && typeof index === "number" ? options.routes[index]?.item : undefined;
+  const alike = groupBy(problems, ({ path, message }) => [
+    JSON.stringify([pathInFile(path, options), message]),
+  ]);
+
+  return [...alike.values()].flatMap((same) => {
+    const first = same[0]!;
+    const path = pathInFile(first.path, options);
+    if (itemOf(first.path) === undefined) return [{ ...first, path }];
+
+    const position = Number(path[1]);
+    const key = path[2];
+    const isShared = key === undefined ? same.length === lengths.get(position) : key !== "function";
+    if (isShared) return [{ ...first, path }];
+    return same.map((one) => ({ ...one, path: ["routes", position, "function", itemOf(one.path)!] }));
+  });
+}
