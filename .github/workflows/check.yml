@@ -1,5 +1,4 @@
-# What `npm test` runs: lint, types, unit tests, and the most important tests with BEAM nodes. On macOS, it also runs the other
-# tests with real nodes, except those that need Linux.
+# Runs the linter, the type checker, and the tests that need only Erlang, Elixir and OpenSSL.
 name: check
 on: [push, pull_request]
 permissions:
@@ -12,14 +11,14 @@ jobs:
         # the oldest version that the packages support, and all maintained ones
         node: ["20.19", 22, 24, 26]
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
-      - run: sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends erlang-base erlang-crypto
-      - run: npm test
+      - run: sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends erlang-nox erlang-dev elixir
+      - run: npm test -- --portable
   macos:
     runs-on: macos-latest
     timeout-minutes: 60

@@ -11,6 +11,7 @@ import { root } from "./root.mjs";
 const CONFIG = {
   root,
   setupFiles: [],
+  tags: [{ name: "long" }],
   sequence: { hooks: "stack", setupFiles: "list" },
   // Stryker ends a run that takes too long, and replaces this process.
   testTimeout: 0,

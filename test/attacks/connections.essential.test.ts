@@ -42,7 +42,9 @@ eachArena({ "a connection": { otp: 25 } }, (arena) => {
     for (const peer of peers) await peer.end();
   });
 
-  it("that does not finish a long frame gives way to others, and is not disconnected", async () => {
+  it("that does not finish a long frame gives way to others, and is not disconnected", {
+    tags: ["long"],
+  }, async () => {
     const refused = arena().refused();
     const peers = await Promise.all(Array.from({ length: 8 }, () => arena().raw()));
     const part = Buffer.alloc(100 << 20);

@@ -87,7 +87,7 @@ routes:
     await until(async () => (await shop.eval("nodes(hidden)")) === "[]", "the connection is gone");
   });
 
-  it("exits with status 3 and lists every problem of the configuration", async () => {
+  it("exits with status 3 and lists every problem of the configuration", { tags: ["long"] }, async () => {
     const wrong = join(folder, "wrong.yaml");
     writeFileSync(
       wrong,
@@ -121,7 +121,7 @@ describe("the demo", () => {
     expect(shown.output).toMatch(/billing@127.0.0.1: .*\{bad_amount,-5\}/);
   });
 
-  it("passes with nodes in Node.js when erl is missing", async () => {
+  it("passes with nodes in Node.js when erl is missing", { tags: ["long"] }, async () => {
     const bin = join(folder, "bin");
     mkdirSync(bin);
     symlinkSync(process.execPath, join(bin, "node"));

@@ -30,7 +30,7 @@ describe.each(["isthmus_clients", "isthmus_groups"])("%s", (name) => {
   });
 });
 
-it("only a limited number of a cluster's questions wait for a slow node", async () => {
+it("only a limited number of a cluster's questions wait for a slow node", { tags: ["long"] }, async () => {
   await using two = await start();
   for (const node of [two.shop1, two.billing1]) startPhoenixPubSub(node, { name: "App.PubSub" });
   const ask = () => two.billing1.call(CLIENTS, tuple(atom("subscribed"), GROUP), { timeoutMs: 60_000 });

@@ -85,7 +85,7 @@ it("an address of the wrong type fails only its own call", async () => {
   expect(client.status().lostConnections).toBe(0);
 });
 
-it("a large reply arrives under fake timers", async () => {
+it("a large reply arrives under fake timers", { tags: ["long"] }, async () => {
   const { fake, open } = await startFake();
   fake.serve("large", { call: () => Array.from({ length: 500_000 }, (_, at) => [at]) });
   const client = await open();
@@ -94,7 +94,7 @@ it("a large reply arrives under fake timers", async () => {
   expect(await client.server("large").call("get")).toHaveLength(500_000);
 });
 
-it("a reply that arrived while the program was busy is not a timeout", async () => {
+it("a reply that arrived while the program was busy is not a timeout", { tags: ["long"] }, async () => {
   const { fake, open } = await startFake();
   const client = await open();
   // The reply is written in the next tick, and then the only thread is blocked until after the deadline.

@@ -86,7 +86,9 @@ it("ready() fails while no node is connected, and a subscription that cannot wor
   });
 });
 
-it("the reconnection delays grow when a node drops the client after each handshake", async () => {
+it("the reconnection delays grow when a node drops the client after each handshake", {
+  tags: ["long"],
+}, async () => {
   const { fake, open } = await startFake();
   const shop = await open();
   const times: number[] = [];

@@ -156,7 +156,7 @@ describe.runIf(process.platform === "linux")("a lookup on a difficult network", 
     return { port: udp.address().port, asked };
   }
 
-  it("continues through the search list when AAAA queries are dropped", async () => {
+  it("continues through the search list when AAAA queries are dropped", { tags: ["long"] }, async () => {
     const { port } = await serve(({ type }) => (type === "A" ? 0 : undefined));
     const machine = new Machine(port, plain());
     const missing = expect(machine.find("gone")).rejects.toMatchObject({ code: "ENOTFOUND" });
@@ -165,7 +165,9 @@ describe.runIf(process.platform === "linux")("a lookup on a difficult network", 
     expect(machine.asked).toEqual([]);
   });
 
-  it("accepts slow answers for a whole search list, and remembers them for the next connection", async () => {
+  it("accepts slow answers for a whole search list, and remembers them for the next connection", {
+    tags: ["long"],
+  }, async () => {
     const { port, asked } = await serve(() => 2400);
     const machine = new Machine(port, plain());
     expect(await machine.find("db", {})).toBe("10.0.0.2");
@@ -174,7 +176,7 @@ describe.runIf(process.platform === "linux")("a lookup on a difficult network", 
     expect(asked).toEqual([]);
   });
 
-  it("asks the next server when the first is dead", async () => {
+  it("asks the next server when the first is dead", { tags: ["long"] }, async () => {
     const servers = [await serve(() => undefined), await serve(() => 0)].map(
       ({ port }) => `127.0.0.1:${port}`,
     );

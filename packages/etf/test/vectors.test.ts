@@ -115,7 +115,7 @@ describe("recorded output of term_to_binary", () => {
     }
   });
 
-  it("is compressed only if that makes it smaller, as on a BEAM", () => {
+  it("is compressed only if that makes it smaller, as on a BEAM", { tags: ["long"] }, () => {
     let shorter = 0;
     for (const vector of vectors.filter(({ kind }) => kind.includes("t2b_compressed"))) {
       const term = decode(Buffer.from(vector.hex as string, "hex"));
@@ -142,7 +142,7 @@ const distinct = [
 ].map((hex) => Buffer.from(hex, "hex").subarray(1));
 
 describe("every recorded term, damaged", () => {
-  it("is refused with a code when it is cut off", { timeout: 120_000 }, () => {
+  it("is refused with a code when it is cut off", { tags: ["long"], timeout: 120_000 }, () => {
     const reader = new TermReader();
     let cuts = 0;
     for (const bytes of distinct) {
@@ -166,7 +166,10 @@ describe("every recorded term, damaged", () => {
     expect(cuts).toBeGreaterThan(10_000);
   });
 
-  it("is accepted or refused by all readers alike, for each changed byte", { timeout: 120_000 }, () => {
+  it("is accepted or refused by all readers alike, for each changed byte", {
+    tags: ["long"],
+    timeout: 120_000,
+  }, () => {
     for (const bytes of distinct) {
       assertAgreement(bytes);
       // Change fewer bytes of a compressed term, because zlib is slow and has its own checksum.

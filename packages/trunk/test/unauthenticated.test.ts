@@ -6,42 +6,47 @@ import { expect, it } from "vitest";
 import { ending, startNorth, startSouth, WebSocket } from "../../../test/support/sites.ts";
 import { makeCertificates } from "../../../test/support/trunk-certificates.ts";
 
-it.each(["ws", "wss"])("idle connections block neither sites nor health checks (%s)", async (scheme) => {
-  const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];
-  const south = await startSouth({}, own === undefined ? {} : { tls: { cert: own.cert, key: own.key } });
-  const { port } = south.listener;
-  const url = `${scheme}://127.0.0.1:${port}/trunk`;
-  const way = { url, ...(own === undefined ? {} : { tls: { ca: own.ca } }) };
-  const first = startNorth(way);
-  await first.ledger.up();
+it.each(["ws", "wss"])(
+  "idle connections block neither sites nor health checks (%s)",
+  { tags: ["long"] },
+  async (scheme) => {
+    const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];
+    const south = await startSouth({}, own === undefined ? {} : { tls: { cert: own.cert, key: own.key } });
+    const { port } = south.listener;
+    const url = `${scheme}://127.0.0.1:${port}/trunk`;
+    const way = { url, ...(own === undefined ? {} : { tls: { ca: own.ca } }) };
+    const first = startNorth(way);
+    await first.ledger.up();
 
-  const webSockets = Array.from({ length: 100 }, () =>
-    ending(new WebSocket(url, ["isthmus-trunk"], { rejectUnauthorized: false }), (one) => one.terminate()),
-  );
-  for (const webSocket of webSockets) webSocket.on("error", () => undefined);
-  const closed = (): number => webSockets.filter(({ readyState }) => readyState === WebSocket.CLOSED).length;
-  await expect.poll(closed).toBeGreaterThanOrEqual(36);
-  const idle = Array.from(
-    { length: 1000 },
-    (): Socket => ending(connect(port, "127.0.0.1"), (one) => one.destroy()),
-  );
-  for (const socket of idle) socket.on("error", () => undefined).resume();
-  await expect.poll(() => idle.filter((socket) => socket.closed).length).toBeGreaterThanOrEqual(744);
+    const webSockets = Array.from({ length: 100 }, () =>
+      ending(new WebSocket(url, ["isthmus-trunk"], { rejectUnauthorized: false }), (one) => one.terminate()),
+    );
+    for (const webSocket of webSockets) webSocket.on("error", () => undefined);
+    const closed = (): number =>
+      webSockets.filter(({ readyState }) => readyState === WebSocket.CLOSED).length;
+    await expect.poll(closed).toBeGreaterThanOrEqual(36);
+    const idle = Array.from(
+      { length: 1000 },
+      (): Socket => ending(connect(port, "127.0.0.1"), (one) => one.destroy()),
+    );
+    for (const socket of idle) socket.on("error", () => undefined).resume();
+    await expect.poll(() => idle.filter((socket) => socket.closed).length).toBeGreaterThanOrEqual(744);
 
-  const health = await new Promise((resolve, reject) => {
-    const request = scheme === "ws" ? get : getOverTls;
-    request(`${url.replace(/^ws/, "http")}/health`, { rejectUnauthorized: false }, (response) => {
-      response.resume();
-      resolve(response.statusCode);
-    }).once("error", reject);
-  });
-  expect(health).toBe(200);
-  // The existing link is unaffected, and a restarted bridge can reconnect.
-  expect(first.ledger.events).toEqual(["up"]);
-  first.link.close();
-  const again = startNorth(way);
-  await again.ledger.up();
-});
+    const health = await new Promise((resolve, reject) => {
+      const request = scheme === "ws" ? get : getOverTls;
+      request(`${url.replace(/^ws/, "http")}/health`, { rejectUnauthorized: false }, (response) => {
+        response.resume();
+        resolve(response.statusCode);
+      }).once("error", reject);
+    });
+    expect(health).toBe(200);
+    // The existing link is unaffected, and a restarted bridge can reconnect.
+    expect(first.ledger.events).toEqual(["up"]);
+    first.link.close();
+    const again = startNorth(way);
+    await again.ledger.up();
+  },
+);
 
 it("answers only one request per connection, however many have arrived", async () => {
   const { listener } = await startSouth();

@@ -95,7 +95,9 @@ it("a call fails if its answer is dropped at a mirror that has started after the
   expect((await caller.receive<Tuple>()).elements.at(-1)).toBe(atom("system_limit"));
 });
 
-it("the mirror of a node that has gone keeps its connections until nothing more is sent on them", async () => {
+it("the mirror of a node that has gone keeps its connections until nothing more is sent on them", {
+  tags: ["long"],
+}, async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     mirrors: [

@@ -17,6 +17,7 @@ it.each([
   { peers: 6, count: 1, bytes: 30 * MIB },
 ])(
   "$peers nodes that send $count messages of $bytes bytes do not disconnect a node that is reading",
+  { tags: ["long"] },
   async (flood) => {
     await using two = await startTwoClusters({ clock: slowClock });
     const watcher = two.shop1.spawn();

@@ -131,7 +131,9 @@ describe("a link to a process whose pid was sent", () => {
   });
 });
 
-it("a link that is made after a reconnection outlives the end of earlier ones", async () => {
+it("a link that is made after a reconnection outlives the end of earlier ones", {
+  tags: ["long"],
+}, async () => {
   await using two = await startTwoClusters({ policy: [MAY_EXIT] });
   const { near, far, farHere, nearThere } = await pair(two, true);
   for (let i = 0; i < 5000; i++) two.shop1.spawn().link(farHere);

@@ -77,7 +77,7 @@ describe("a name", () => {
     expect(await ask(two, "code_server")).toBe(NOPROC);
   });
 
-  it("is found among thousands of routes", async () => {
+  it("is found among thousands of routes", { tags: ["long"] }, async () => {
     const many = Array.from({ length: 5000 }, (_, number) => ({ name: `name${number}` }));
     await using two = await start(["name4999"], many);
     expect(await ask(two, "name4999")).toBe("name4999 billing1");

@@ -83,10 +83,15 @@ it("the written scenarios keep the guarantees", async () => {
   expect(output.trimEnd().split("\n")).toEqual(lines);
 });
 
-it("all scenarios of up to three steps keep the guarantees", { timeout: 600_000 }, async () => {
+it("all scenarios of up to three steps keep the guarantees", {
+  tags: ["long"],
+  timeout: 600_000,
+}, async () => {
   expect(await simulate("--search", 3)).toMatch(/^\d{5} scenarios, 0 with a violation\n$/);
 });
 
-it("a misspelled step is an error, so that no scenario tests less than it says", async () => {
+it("a misspelled step is an error, so that no scenario tests less than it says", {
+  tags: ["long"],
+}, async () => {
   expect(await simulate("--play", "caller casts, wait")).toContain('"caller casts, wait" is not a step.');
 });

@@ -17,12 +17,12 @@ it.concurrent.each(batches)(
   },
 );
 
-it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => {
+it("histories of a pool keep its promises", { tags: ["long"], timeout: 7_200_000 }, async () => {
   const count = Math.max(25, Math.floor(histories / 40));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--pool"), count);
 });
 
-it("on a slow line, only the heavy sender pays", { timeout: 7_200_000 }, async () => {
+it("on a slow line, only the heavy sender pays", { tags: ["long"], timeout: 7_200_000 }, async () => {
   const count = Math.max(15, Math.floor(histories / 40));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--slow"), count);
 });

@@ -80,7 +80,9 @@ it("forwards large messages between sockets unchanged, and frees each when it is
   for (const socket of [source, relayIn, relayOut, sink]) socket.destroy();
 });
 
-it("retained messages stay intact while connections that pause and close share the read buffer", async () => {
+it("retained messages stay intact while connections that pause and close share the read buffer", {
+  tags: ["long"],
+}, async () => {
   const ends = await Promise.all(Array.from({ length: 4 }, sockets));
   const lengths = [3, 500, 5000, 40_000, 300_000, 1_200_000];
   const kept = ends.map((): Buffer[] => []);

@@ -61,7 +61,7 @@ it("connect, call, erpc and flushed report the same error for the same mistake",
   }
 });
 
-it("a large message lets other code run, and later messages wait for it", async () => {
+it("a large message lets other code run, and later messages wait for it", { tags: ["long"] }, async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const order: unknown[] = [];

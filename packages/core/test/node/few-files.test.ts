@@ -29,6 +29,7 @@ const PROGRAM = `
 
 it.skipIf(process.platform === "win32")(
   "a node that can open no more files says so, and accepts again when it can",
+  { tags: ["long"] },
   async () => {
     const node = [process.execPath, "--conditions=@isthmus/source", "--import", LOADER.href];
     const child = spawn(

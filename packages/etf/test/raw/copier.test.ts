@@ -137,7 +137,7 @@ describe("every input format is copied in the format of a BEAM", () => {
     expect(copy(hex(to)).toString("hex")).toBe(hex(to).toString("hex"));
   });
 
-  it("the encoder's output is copied unchanged", () => {
+  it("the encoder's output is copied unchanged", { tags: ["long"] }, () => {
     for (const term of corners) expect(copy(encode(term).subarray(1))).toEqual(encode(term).subarray(1));
     fc.assert(
       fc.property(terms({ identifiers: false, negativeZero: false }), (term) => {

@@ -67,7 +67,7 @@ describe("a copy in steps equals a copy at once", () => {
     );
   });
 
-  it("for damaged terms, with the same error", () => {
+  it("for damaged terms, with the same error", { tags: ["long"] }, () => {
     const copier = new TermCopier(translator);
     const random = generator(11);
     for (let i = 0; i < 20_000; i++) {
@@ -148,7 +148,7 @@ describe("a copy in steps equals a copy at once", () => {
     }
   });
 
-  it("for more keys than one table holds", () => {
+  it("for more keys than one table holds", { tags: ["long"] }, () => {
     const count = 2_100_000;
     const bytes = Buffer.alloc(5 + count * 6, 106);
     bytes[0] = 116;
@@ -186,7 +186,7 @@ describe("a copier that stopped within a term", () => {
     );
   });
 
-  it("does not count the node names of others", () => {
+  it("does not count the node names of others", { tags: ["long"] }, () => {
     const pids = (prefix: string, count: number) =>
       encode(Array.from({ length: count }, (_, i) => new Pid(atom(`n@${i % 2}`), i, 0, 7)))
         .toString("latin1")

@@ -44,7 +44,7 @@ describe("an atom", () => {
     expect(codeOf(() => new Constructor("x"))).toBe("ETF_UNREPRESENTABLE");
   });
 
-  it("from a peer is garbage-collected", async () => {
+  it("from a peer is garbage-collected", { tags: ["long"] }, async () => {
     const { gc } = globalThis as { gc?: () => void };
     const collect = gc ?? (await exposeGc());
     const before = internedAtomCount();

@@ -101,7 +101,7 @@ describe("keys", () => {
     expect(equals(decode(encode(new TermMap(entries))), new TermMap(entries))).toBe(true);
   });
 
-  it("in large numbers are checked quickly", () => {
+  it("in large numbers are checked quickly", { tags: ["long"] }, () => {
     const numbers = Array.from({ length: 200_000 }, (_, index) => [(index * 7919) % 200_003, 0] as const);
     const texts = Array.from({ length: 200_000 }, (_, index) => [`key ${index}`, 0] as const);
     for (const entries of [numbers, texts]) {

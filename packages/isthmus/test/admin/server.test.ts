@@ -153,7 +153,7 @@ describe("the admin server", () => {
     expect(made).toBe(1);
   });
 
-  it("answers probes however many idle connections there are", async () => {
+  it("answers probes however many idle connections there are", { tags: ["long"] }, async () => {
     const url = await start();
     const idle = Array.from({ length: 1000 }, () => connect(admin!.port, "127.0.0.1"));
     for (const socket of idle) socket.on("error", () => undefined).resume();

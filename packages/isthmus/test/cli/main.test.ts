@@ -80,7 +80,9 @@ describe("the CLI", () => {
     );
   });
 
-  it("points to isthmus explain after each failure, and that explanation exists", async () => {
+  it("points to isthmus explain after each failure, and that explanation exists", {
+    tags: ["long"],
+  }, async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-explain-"));
     const file = join(folder, "isthmus.yaml");
     writeFileSync(file, "clusters: { shop: { cookie: a } }\nroutes: [{ from: shop }]\n");

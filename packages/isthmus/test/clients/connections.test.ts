@@ -28,7 +28,9 @@ async function startUplink(port: number) {
   return uplink;
 }
 
-it("a silent connection is closed, but not for a slow upload, backpressure or a chosen tick time", async () => {
+it("a silent connection is closed, but not for a slow upload, backpressure or a chosen tick time", {
+  tags: ["long"],
+}, async () => {
   const { scene, bridge, client: paused } = await startScene({ web: { tickTimeSeconds: 600 } });
   const door = bridge.node("web");
   const [line, uplink] = [await startCuttingProxy(door.port!), await startUplink(door.port!)];

@@ -33,7 +33,7 @@ describe.each(["strict", "standard"])("with the %s boundary", (boundary) => {
     expect(seen[0]).toHaveLength(large.length);
   });
 
-  it("a client that does not read gets a gap, and delays nobody", async () => {
+  it("a client that does not read gets a gap, and delays nobody", { tags: ["long"] }, async () => {
     const { scene, client, pubSub } = await startScene({ boundary, limits: { maxBroadcastBytes: 2 ** 20 } });
     const other = await scene.client();
     const [slow, quick] = [await listen(client), await listen(other)];
@@ -127,7 +127,7 @@ it("a client gets no events from a cluster whose group a rule denies it", async 
   expect(denied).not.toContain("other");
 });
 
-it("a running subscription waits for room at a full bridge", async () => {
+it("a running subscription waits for room at a full bridge", { tags: ["long"] }, async () => {
   const real = { ...MAX_TOPICS };
   onTestFinished(() => void Object.assign(MAX_TOPICS, real));
   const { bridge, client } = await startScene();
@@ -196,7 +196,9 @@ it.each([
     .toContain(1);
 });
 
-it("the gap of a restarted PubSub comes when it is back, and onGap is tried until it succeeds", async () => {
+it("the gap of a restarted PubSub comes when it is back, and onGap is tried until it succeeds", {
+  tags: ["long"],
+}, async () => {
   const { client, node, pubSub } = await startScene();
   let attempts = 0;
   const onGap = (): void => {

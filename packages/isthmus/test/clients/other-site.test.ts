@@ -82,7 +82,7 @@ async function startSites({ hasLocalSource = false } = {}) {
   return { ...shop, seen, held, release, south, north, scene };
 }
 
-it("a gap does not wait for another process's casts", async () => {
+it("a gap does not wait for another process's casts", { tags: ["long"] }, async () => {
   const { node, pubSub, seen, held } = await startSites();
   node.spawn().send({ name: "sink", node: "back_a@127.0.0.1" }, HEAVY);
   await expect.poll(() => held).toHaveLength(1);
@@ -90,7 +90,7 @@ it("a gap does not wait for another process's casts", async () => {
   await expect.poll(() => seen).toEqual(["gap"]);
 });
 
-it("a gap waits for the older events", async () => {
+it("a gap waits for the older events", { tags: ["long"] }, async () => {
   const { pubSub, seen, release, south } = await startSites();
   const { queuedBroadcasts } = south.router("shop").direction(south.router("web"));
   const ended = vi.spyOn(queuedBroadcasts, "ended");
@@ -100,7 +100,7 @@ it("a gap waits for the older events", async () => {
   await expect.poll(() => seen).toEqual([HEAVY, "gap"]);
 });
 
-it("a gap does not overtake the fragments of a large event", async () => {
+it("a gap does not overtake the fragments of a large event", { tags: ["long"] }, async () => {
   const { pubSub, seen, release } = await startSites();
   release();
   for (const event of ["x".repeat(3_000_000), OVERSIZED]) pubSub.broadcast("orders:1", event);
@@ -108,7 +108,7 @@ it("a gap does not overtake the fragments of a large event", async () => {
   expect(seen.indexOf("gap")).toBe(1);
 });
 
-it("the gap for a node that has stopped does not overtake its last event", async () => {
+it("the gap for a node that has stopped does not overtake its last event", { tags: ["long"] }, async () => {
   // Clients hold a gap back while no events flow, so only a second source lets them see this one.
   const { node, pubSub, seen, release, south } = await startSites({ hasLocalSource: true });
   release();
@@ -121,7 +121,7 @@ it("the gap for a node that has stopped does not overtake its last event", async
   await expect.poll(() => seen.slice(-2).map((one) => String(one).slice(0, 3))).toEqual(["xxx", "gap"]);
 });
 
-it("a node that starts and stops while the trunk is behind causes a gap", async () => {
+it("a node that starts and stops while the trunk is behind causes a gap", { tags: ["long"] }, async () => {
   const { node, seen, south, scene } = await startSites({ hasLocalSource: true });
   await node.close();
   await expect.poll(() => seen).toContain("gap");
@@ -140,7 +140,7 @@ it("a node that starts and stops while the trunk is behind causes a gap", async 
   await expect.poll(() => seen).toContain("gap");
 });
 
-it("a gap waits for the events that are queued at the clients' site", async () => {
+it("a gap waits for the events that are queued at the clients' site", { tags: ["long"] }, async () => {
   const { pubSub, seen, north } = await startSites();
   vi.spyOn(north.router("shop"), "admit").mockImplementationOnce(() => ({
     reason: "share",
@@ -151,7 +151,9 @@ it("a gap waits for the events that are queued at the clients' site", async () =
   expect(seen).toEqual(["older", "gap"]);
 });
 
-it("ready() waits while the other site's pool sends the broadcasts to another bridge", async () => {
+it("ready() waits while the other site's pool sends the broadcasts to another bridge", {
+  tags: ["long"],
+}, async () => {
   const client = await (await startSites()).scene.client();
   const realReport = Object.getOwnPropertyDescriptor(PubSubWatcher.prototype, "report")!.get!;
   const report = vi.spyOn(PubSubWatcher.prototype, "report", "get").mockImplementation(function (

@@ -100,7 +100,7 @@ it.each(["noconnection", "no_node", "noproc"])(
   },
 );
 
-it("clients spread over the ready bridges, and leave one that is silent", async () => {
+it("clients spread over the ready bridges, and leave one that is silent", { tags: ["long"] }, async () => {
   const scene = new Scene();
   await scene.shop();
   // Without groups, a bridge that does not read has nothing to say either.

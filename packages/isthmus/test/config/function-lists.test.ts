@@ -25,14 +25,17 @@ async function load(text: string) {
   let policy: Policy;
   const onPlan = (plan) => (policy = new Policy(plan, new FakeClock()));
   const { warnings } = await parseConfig(text, { file: "isthmus.yaml", env: {}, onPlan });
-  return { policy, warnings: warnings.filter(({ path }) => !path.startsWith("clusters")) };
+  return { policy, warnings: warnings.filter(({ key }) => !key.startsWith("clusters")) };
 }
 
 it("the functions of a list share one rate, and other routes have their own", async () => {
   const rate = "rate: { per_second: 2 }";
   const { policy } = await load(HEAD + route(["api:a/0", "api:b/0"], rate) + route(["api:c/0"], rate));
   const call = (name) =>
-    policy.direction("shop", "billing").rpc(`api:${name}/0`, "shop@h", "billing@h", OPERATION.CALL).judge(1, 0);
+    policy
+      .direction("shop", "billing")
+      .rpc(`api:${name}/0`, "shop@h", "billing@h", OPERATION.CALL)
+      .judge(1, 0);
 
   const { ALLOWED, TOO_MANY } = VERDICT;
   expect([..."abbac"].map(call)).toEqual([ALLOWED, ALLOWED, TOO_MANY, TOO_MANY, ALLOWED]);
@@ -42,8 +45,14 @@ it("the functions of a list share one rate, and other routes have their own", as
 it.each([
   [route(["api:a/0", "erlang:apply/3"]), /:11:.*routes\[0\].function\[1\] would allow every function/],
   [route(["A.a/0", "Elixir.A:a/0"], "priority: 1"), /:11:.*function\[1\] is already in this list/],
-  [route(["a:a/0", "a:b/0"]) + route(["a:c/0", "a:b/0"]), /:17:.*routes\[1\].function\[1\].*routes\[0\] already/],
-  [route(["a:a/0"]) + route(["a:b/0", "a:a/0"], "weight: 1\n    max_bytes: 9"), /:16:.*has the same receiver/],
+  [
+    route(["a:a/0", "a:b/0"]) + route(["a:c/0", "a:b/0"]),
+    /:17:.*routes\[1\].function\[1\].*routes\[0\] already/,
+  ],
+  [
+    route(["a:a/0"]) + route(["a:b/0", "a:a/0"], "weight: 1\n    max_bytes: 9"),
+    /:16:.*has the same receiver/,
+  ],
   [route(["api:a/0", "api:b/0"], "ready: a*"), /:12:.*routes\[0\].ready must be/],
   ["  - { from: shop, to: billing, function: [api:a/0, api:b/0] }", /routes\[0\] lacks the key nodes/],
   ["  - { from: shop, to: billing, node: b@h, function: [] }", /must not be an empty list/],
@@ -72,11 +81,11 @@ describe("a rule for audit or trace", () => {
     expect(exportOf("Elixir.Api:a/0").targets).toMatchObject([{ ready: "Elixir.Ready" }]);
     expect([exportOf("Elixir.Api:a/1"), exportOf("Elixir.Api:c/0")]).toEqual([undefined, undefined]);
     expect(decision.audit).toBe(true);
-    expect(warnings.filter(({ path }) => path.startsWith("routes"))).toEqual([]);
+    expect(warnings.filter(({ key }) => key.startsWith("routes"))).toEqual([]);
   });
 
   it("gets a warning if its nodes override the route's ready", async () => {
-    expect((await withRule("rpc: Api.b/0, nodes: b@h")).warnings).toMatchObject([{ path: "routes[0].ready" }]);
+    expect((await withRule("rpc: Api.b/0, nodes: b@h")).warnings).toMatchObject([{ key: "routes[0].ready" }]);
     expect((await withRule("rpc: Api.c/0, nodes: b@h")).warnings).toEqual([]);
   });
 
@@ -115,7 +124,11 @@ describe("a list and its single routes", () => {
   });
 
   function fileOf(routes, { untrusted, site, denied }) {
-    const cluster = (id, there) => ({ node: `to_${id}@h`, cookie: `a-long-cookie-of-${id}`, ...(site && there) });
+    const cluster = (id, there) => ({
+      node: `to_${id}@h`,
+      cookie: `a-long-cookie-of-${id}`,
+      ...(site && there),
+    });
     const secret = "a-long-secret-that-both-sites-know";
     const sites = { north: { secret, connect: "ws://north:1" }, south: { secret, connect: "ws://south:1" } };
     return JSON.stringify({

@@ -303,6 +303,7 @@ describe("a lease in Kubernetes", () => {
   });
 
   it("never has more than one holder among three contenders, whatever fails", {
+    tags: ["long"],
     timeout: 120_000,
   }, async () => {
     const fate = fc.record({

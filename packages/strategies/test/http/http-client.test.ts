@@ -102,7 +102,7 @@ describe("httpLines", () => {
     expect(lines).toEqual(["eins", "zwei grün", "drei"]);
   });
 
-  it("fails on silence, an endless line, a cut stream and a bad status", async () => {
+  it("fails on silence, an endless line, a cut stream and a bad status", { tags: ["long"] }, async () => {
     const url = await serve((request, response) => {
       if (request.url === "/status") return void response.writeHead(410).end("gone");
       response.write("a line\nhalf");

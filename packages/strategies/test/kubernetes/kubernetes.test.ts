@@ -483,7 +483,9 @@ describe("a watch", () => {
     await passing(run.clock, 10, () => run.last?.[0] === "shop@10.0.0.2");
   });
 
-  it("is replaced by lists when it never works, with growing delays and one warning", async () => {
+  it("is replaced by lists when it never works, with growing delays and one warning", {
+    tags: ["long"],
+  }, async () => {
     const api = await bench().api();
     api.put(shop("10.0.0.1"));
     api.intercept = ({ watch, answer }) => watch && !!answer.writeHead(500).end();
@@ -507,7 +509,7 @@ describe("a watch", () => {
     expect(run.clock.now()).toBeGreaterThanOrEqual(1000);
   });
 
-  it("is replaced by lists when it is forbidden, and retried later", async () => {
+  it("is replaced by lists when it is forbidden, and retried later", { tags: ["long"] }, async () => {
     const api = await bench().api();
     api.put(shop("10.0.0.1"));
     api.intercept = ({ watch, answer }) => {
