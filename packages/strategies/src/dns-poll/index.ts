@@ -1,3 +1,4 @@
+import { isIP } from "node:net";
 import { isDomainName } from "@isthmus/epmd-client/internal";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
@@ -23,9 +24,9 @@ const search = (byDefault: boolean) =>
 
 const OPTIONS = {
   query: about(
-    "The DNS name to look up. For several names, separate them with commas, or write a list in which each entry is a name or `{ query, basename }`. The value `ignore` turns discovery off.",
+    "The DNS name to look up. For several names, separate them with commas, or write a list in which each entry is a name or `{ query, basename }`. An IP address stands for itself. The value `ignore` turns discovery off.",
     parsed(
-      "a domain name, a comma-separated string of names, or a list in which each entry is a name or { query, basename }",
+      "a domain name or an IP address, a comma-separated string of them, or a list in which each entry is a name or { query, basename }",
       readQueries,
     ),
   ),
@@ -66,7 +67,9 @@ function create(options: OptionsOf<typeof OPTIONS>): Strategy {
     return { basename, name, types, search, srv };
   });
   // Mark the results as partial, because Route 53 and Cloud Map answer each query with at most eight randomly chosen hosts.
-  return dnsStrategy(sources, options, true);
+  // A list of addresses is always complete.
+  const isPartial = sources.length === 0 || sources.some(({ name }) => isIP(name) === 0);
+  return dnsStrategy(sources, options, isPartial);
 }
 
 /** Parses `query`. A string may hold several comma-separated names. As in dns_cluster, `ignore` turns discovery off. */
@@ -78,10 +81,14 @@ function readQueries(value: unknown): DnsPollQuery | readonly DnsPollQuery[] | u
   return queries.length === 0 || queries.includes(undefined) ? undefined : (queries as DnsPollQuery[]);
 }
 
+function isHost(text: string): boolean {
+  return isDomainName(text) || isIP(text) !== 0;
+}
+
 function readQuery(value: unknown): DnsPollQuery | undefined {
-  if (typeof value === "string") return isDomainName(value) ? value : undefined;
+  if (typeof value === "string") return isHost(value) ? value : undefined;
   if (!isObject(value)) return undefined;
   const { query, basename, ...rest } = value;
-  const valid = typeof query === "string" && isDomainName(query) && typeof basename === "string";
+  const valid = typeof query === "string" && isHost(query) && typeof basename === "string";
   return valid && basename !== "" && Object.keys(rest).length === 0 ? { query, basename } : undefined;
 }
