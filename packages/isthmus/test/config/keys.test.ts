@@ -17,7 +17,7 @@ it.each([
 it("knows a key's path and default, and whether it is required", () => {
   expect(keyFacts(wholeSchema)).toEqual(
     expect.arrayContaining([
-      { path: "clusters.NAME.node", description: expect.stringMatching(/^Required\. .*name@host/) },
+      { path: "clusters.NAME.cookie", description: expect.stringMatching(/^Required\. The cluster/) },
       {
         path: "admin.listen.port",
         description: expect.stringMatching(/ Default: `4390`\.$/),

@@ -1,0 +1,103 @@
+// In a pool, a cluster may leave out `node`, so that all bridges can share one file. The bridge then makes up
+// a name, such as `isthmus_shop_gateway1_4391_5f0c2a9e@127.0.0.1`. Two bridges with one name would lock each
+// other out, so the name depends on the machine and on the instance. It is the same after a restart, because
+// nodes never free the atom of a name.
+import { createHash, randomUUID } from "node:crypto";
+import { isLongHost, isNodeName, parseNodeName } from "@isthmus/wire";
+import type * as v from "valibot";
+import type { NamedCluster } from "./cluster.ts";
+import { thisMachine } from "./machine.ts";
+import type { ConfigReader } from "./reader.ts";
+import type { wholeSchema } from "./schema.ts";
+
+type File = v.InferOutput<typeof wholeSchema>;
+type OwnCluster = Exclude<File["clusters"][string], { readonly site: string }>;
+
+const THIS_PROCESS = randomUUID();
+/** Keeps the whole name well below the 255 characters of an atom. */
+const MAX_PART_LENGTH = 63;
+
+/** Returns the cluster `id` with a node name, and reports a missing `node` where the bridge needs one. */
+export function namedCluster(reader: ConfigReader, file: File, id: string): NamedCluster {
+  const cluster = file.clusters[id]!;
+  if ("site" in cluster) return cluster;
+  if (cluster.node !== undefined) return { ...cluster, node: cluster.node };
+
+  const nodes = nodesInFile(file, id, cluster);
+  const reason = whyNodeIsNeeded(file, id, cluster, nodes);
+  if (reason !== undefined) reader.add(["clusters", id], `lacks the key node. ${reason}`, "key");
+
+  return {
+    ...cluster,
+    node: `${basename(reader, file, id)}@${hostFor(nodes)}`,
+    listen: { host: "127.0.0.1", ...cluster.listen },
+    epmd: { register: false, ...cluster.epmd },
+  };
+}
+
+function whyNodeIsNeeded(
+  file: File,
+  id: string,
+  cluster: OwnCluster,
+  nodes: readonly string[],
+): string | undefined {
+  if (file.pool === undefined)
+    return "Outside a pool, callers address the bridge by its node name. Set node to a name such as bridge@10.0.0.5.";
+  if (cluster.tls !== undefined)
+    return "A cluster with tls needs it, because nodes check the bridge's certificate against the host in that name.";
+  if (cluster.clients === true)
+    return "A cluster of clients needs it, because clients connect to the bridge by that name.";
+  if (file.mirrors.some(({ to }) => to === id))
+    return "A cluster with mirrors needs it, because nodes connect to the mirrors on the host in that name.";
+  if (file.state_file !== undefined)
+    return "state_file needs it, because the saved pids contain that name, and a made-up name changes with the machine.";
+  if (cluster.discovery === undefined && nodes.every((node) => node.includes("*")))
+    return "Without it, the bridge opens every connection itself, but it knows no node of this cluster. Add discovery, or set node.";
+  return undefined;
+}
+
+/** The node names and patterns that the file gives for a cluster. */
+function nodesInFile({ routes, mirrors, policy }: File, id: string, { discovery }: OwnCluster): string[] {
+  const strategies = [discovery, ...Object.values(discovery?.topologies ?? {})];
+  const written: unknown[] = [
+    discovery?.hosts,
+    Object.keys(discovery?.ports ?? {}),
+    ...strategies.map((one) => String(one?.config?.["hosts"] ?? "").split(/[\s,]+/)),
+    ...routes.filter(({ to }) => to === id).map(({ node, nodes }) => node ?? nodes),
+    ...[...mirrors, ...policy].filter(({ to }) => [to].flat().includes(id)).map(({ nodes }) => nodes),
+  ];
+  return written.flat().filter((node): node is string => typeof node === "string" && isNodeName(node));
+}
+
+/**
+ * A node dials this host when it sends to a bridge that has gone, and on loopback that fails at once. Nodes
+ * accept connections from both long and short names, but log an error when they dial the other kind.
+ */
+function hostFor(nodes: readonly string[]): string {
+  const host = nodes.map((node) => parseNodeName(node).host).find((one) => !one.includes("*"));
+  return host === undefined || isLongHost(host) ? "127.0.0.1" : "localhost";
+}
+
+function basename(reader: ConfigReader, { admin }: File, id: string): string {
+  const machine = thisMachine();
+  const identity = JSON.stringify([id, machine.hostname, machine.id, instanceOf(reader, admin)]);
+  const hash = createHash("sha256").update(identity).digest("hex").slice(0, 8);
+
+  return ["isthmus", id, machine.hostname.split(".")[0], admin?.listen.port, hash]
+    .filter(Boolean)
+    .map((part) =>
+      String(part)
+        .slice(0, MAX_PART_LENGTH)
+        .replace(/[^\w-]/g, "-"),
+    )
+    .join("_");
+}
+
+/**
+ * Two bridges on one machine cannot share the admin server's address. Without a fixed address, nothing tells
+ * a restart from a second instance, so each process gets a name of its own.
+ */
+function instanceOf(reader: ConfigReader, admin: File["admin"]): string {
+  if (admin?.listen.port) return `${admin.listen.host}:${admin.listen.port}`;
+  return admin?.socket === undefined ? THIS_PROCESS : reader.path(admin.socket);
+}

@@ -1,0 +1,75 @@
+import { hostname } from "node:os";
+import { expect, it } from "vitest";
+import { parseConfig } from "../../src/config/config.ts";
+import type { Overrides } from "../../src/config/overrides.ts";
+import { ownCluster, refusalOf } from "./support.ts";
+
+const BY_DNS = { strategy: "dns-poll", config: { query: "10.0.0.1", node_basename: "app" } };
+const cluster = (name: string) => ({ cookie: `the-cookie-of-${name}`, discovery: BY_DNS });
+
+function parse(top: object = {}, shop: object = {}, overrides: Overrides = {}) {
+  const clusters = { shop: { ...cluster("shop"), ...shop }, billing: cluster("billing") };
+  const text = JSON.stringify({ pool: {}, admin: {}, clusters, ...top });
+  return parseConfig(text, { file: "isthmus.yaml", env: {}, withoutSecrets: true, overrides });
+}
+
+const nameOf = async (...args: Parameters<typeof parse>): Promise<string> =>
+  ownCluster((await parse(...args)).clusters, "shop").node;
+
+it("makes up a name that shows the machine, and opens no port to the network", async () => {
+  const shop = ownCluster((await parse()).clusters, "shop");
+
+  expect(shop.node).toMatch(/^isthmus_shop_[\w-]+_4390_[0-9a-f]{8}@127\.0\.0\.1$/);
+  expect(shop.node).toContain(hostname().split(".")[0]);
+  expect(shop).toMatchObject({ listen: { host: "127.0.0.1" }, epmd: false, embeddedEpmd: "never" });
+});
+
+it("tells instances apart by the admin server's address", async () => {
+  const names = await Promise.all([
+    nameOf(),
+    nameOf({ admin: { listen: { port: 4391 } } }),
+    nameOf({ admin: { listen: { host: "127.0.0.2" } } }),
+    nameOf({}, {}, { adminListenPort: 4392 }),
+    nameOf({ admin: { listen: { port: 0 }, socket: "/run/a" } }),
+    nameOf({ admin: { listen: { port: 0 }, socket: "/run/b" } }),
+  ]);
+  expect(new Set(names).size).toBe(names.length);
+});
+
+it.each([{}, { admin: undefined }])("keeps the name when a reload changes the cookie: %j", async (top) => {
+  expect(await nameOf(top, { cookie: "another-cookie" })).toBe(await nameOf(top));
+});
+
+it.each([
+  [{}, { discovery: { hosts: ["shop@web1"] } }],
+  [{}, { discovery: { ports: { "shop@web1": 9100 } } }],
+  [{}, { discovery: { strategy: "epmd", config: { hosts: "shop@web1,shop@web2" } } }],
+  [{ routes: [{ from: "billing", to: "shop", name: "orders", node: "shop@web1" }] }, {}],
+])("takes a short name beside short names: %j %j", async (top, shop) => {
+  const { clusters } = await parse(top, shop);
+
+  expect(ownCluster(clusters, "shop").node).toMatch(/@localhost$/);
+  expect(ownCluster(clusters, "billing").node).toMatch(/@127\.0\.0\.1$/);
+});
+
+it.each([
+  ["Outside a pool", { pool: undefined }, {}],
+  ["A cluster with tls", {}, { tls: { ca: "ca.pem", certificate: "own.pem", key: "own.key" } }],
+  ["A cluster of clients", {}, { clients: true }],
+  ["A cluster with mirrors", { mirrors: [{ from: "billing", to: "shop" }] }, {}],
+  ["state_file needs it", { state_file: "state.json" }, {}],
+  ["Without it, the bridge opens every connection", {}, { discovery: undefined }],
+])("says why the key is needed: %s", async (reason, top, shop) => {
+  expect(await refusalOf(parse(top, shop))).toContain(`clusters.shop lacks the key node. ${reason}`);
+});
+
+it("makes up a name in a file that two sites share", async () => {
+  const secret = "a-secret-that-both-sites-know-and-nobody-else";
+  const { clusters } = await parse({
+    clusters: { shop: { site: "a", ...cluster("shop") }, billing: { site: "b", ...cluster("billing") } },
+    trunk: { site: "a", sites: { a: { secret }, b: { secret, connect: "tls://b.test:4370" } } },
+  });
+
+  expect(ownCluster(clusters, "shop").node).toMatch(/^isthmus_shop_/);
+  expect(clusters["billing"]).toEqual({ site: "b" });
+});
