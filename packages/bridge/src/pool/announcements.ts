@@ -1,0 +1,60 @@
+// The groups in which a bridge tells the helpers in `beam/` what they may assume about it. Releases up to 0.7
+// join none of them, so the helpers assume nothing there. Like those in `list-terms.ts`, these terms must not
+// change.
+
+import { Atom, atom, type Term, type Tuple, tuple } from "@isthmus/etf";
+import type { BridgedCluster } from "../router/cluster.ts";
+import type { Served } from "../router/targets/served.ts";
+import type { Target } from "../router/targets/target.ts";
+import { LIST_SCOPE } from "./list-terms.ts";
+
+/** The bridges that answer a draining node (see `../router/own/drain-question.ts`). */
+const DRAINS = tuple(LIST_SCOPE, atom("drains"));
+
+/**
+ * The bridges that build every failure of a function, so that none can imitate a denial or a refusal. They
+ * never refuse a call that they have forwarded.
+ */
+const STRICT = tuple(LIST_SCOPE, atom("strict"));
+
+/** `{isthmus, relayed, Module, Function}`: a refusal may come from a further bridge, of any release. */
+const RELAYED = atom("relayed");
+
+/** `{isthmus, literal, Module}`: no route has a pattern such as `get_*`, so nobody has to search for one. */
+const LITERAL = atom("literal");
+const ANY = atom("*");
+
+/** @param served what is exported to `from`, whether or not a node serves it now */
+export function announcements(from: BridgedCluster, served: readonly Served[]): Term[] {
+  const functions = served.filter(({ target }) => target.parts.kind === "function");
+  const isStrict = ({ target }: Served): boolean =>
+    target.cluster.direction(from).policy.boundary === "strict";
+  const relayed = functions.filter(({ target }) => isRelayed(target));
+
+  const literal = new Set(functions.map(moduleOf));
+  for (const exported of functions) if (nameOf(exported) === undefined) literal.delete(moduleOf(exported));
+
+  return [
+    DRAINS,
+    // The exceptions come first, because a caller may read the list while it changes.
+    ...relayed.map((exported) => tuple(LIST_SCOPE, RELAYED, moduleOf(exported), nameOf(exported) ?? ANY)),
+    ...(functions.length > 0 && functions.every(isStrict) ? [STRICT] : []),
+    ...Array.from(literal, (module) => tuple(LIST_SCOPE, LITERAL, module)),
+  ];
+}
+
+function isRelayed({ cluster, parts }: Target): boolean {
+  const isBridge = (node: Atom): boolean => cluster.connected.seen.get(node)?.isBridge === true;
+  return parts.planned.isRemote || parts.choice.nodes.some(isBridge);
+}
+
+function moduleOf({ group }: Served): Term {
+  const [, , module] = (group as Tuple).elements;
+  return module!;
+}
+
+/** @returns undefined for a pattern other than `*` */
+function nameOf({ group }: Served): Atom | undefined {
+  const [, , , name] = (group as Tuple).elements;
+  return name instanceof Atom ? name : undefined;
+}
