@@ -13,6 +13,24 @@ defmodule Isthmus.ChildrenTest do
     Process.exit(drain, :kill)
   end
 
+  test "Drain holds the ready name, also after a crash, and fits beside a fixed wait" do
+    children = [{Isthmus.Drain, 0}, :isthmus_drain.child_spec(0), {Isthmus.Drain, ready: Ready, timeout: :infinity}]
+    {:ok, supervisor} = Supervisor.start_link(children, strategy: :one_for_one)
+    first = Process.whereis(Ready)
+    assert {:error, {{:already_started, ^first}, _}} = start_supervised({Isthmus.Drain, ready: Ready})
+
+    Process.exit(first, :kill)
+    Programs.until(fn -> Process.whereis(Ready) not in [nil, first] end)
+
+    Supervisor.stop(supervisor)
+    assert Process.whereis(Ready) == nil
+  end
+
+  test "Drain names a wrong option" do
+    for {options, message} <- [{[], ~r/:ready/}, {[redy: A], ~r/:redy/}, {[ready: A, timeout: "5"], ~r/:timeout/}],
+        do: assert_raise(ArgumentError, message, fn -> Isthmus.Drain.child_spec(options) end)
+  end
+
   test "Isthmus logs a line whole, although the port has cut it inside a character" do
     parts = [noeol: "12:00:00.000 warn  caf" <> <<0xC3>>, eol: <<0xA9>> <> " closed"]
     handle = fn part, state -> elem(Isthmus.handle_info({:port, {:data, part}}, state), 1) end

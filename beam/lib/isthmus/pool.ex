@@ -3,7 +3,7 @@ defmodule Isthmus.Pool do
   Chooses one bridge from a pool of Isthmus bridges.
 
       GenServer.call(Isthmus.Pool.via_bridge(MyApp.Orders), request)
-      Isthmus.Pool.call(Billing.Invoices, :create, [order, opts])
+      Isthmus.Pool.try_call(Billing.Invoices, :create, [order, opts])
 
   Call these functions for every request instead of keeping their result, because bridges come and go. A process gets the same
   bridge for as long as that bridge is listed, so its messages stay in order. The choice is kept in the process dictionary.
@@ -11,7 +11,37 @@ defmodule Isthmus.Pool do
   If no bridge can take a request, this module logs a warning that says why, at most once a minute on each node.
 
   The bridges start the `:pg` scope `:isthmus` on your nodes. Do not start it yourself.
+
+  ## Telemetry
+
+  If `:telemetry` is loaded, `call/4` and `try_call/4` emit a span, also when no bridge takes the call.
+
+  | event | measurements | metadata |
+  | --- | --- | --- |
+  | `[:isthmus, :pool, :call, :start]` | `system_time`, `monotonic_time` | `module`, `function`, `arity`, `telemetry_span_context` |
+  | `[:isthmus, :pool, :call, :stop]` | `duration`, `monotonic_time` | also `outcome` |
+
+  The outcome is `:ok`, `:no_bridge`, `:denied`, `:limit`, `:timeout`, `:noconnection` or `:failed`. A failed call ends with
+  `:stop` too, because the reason and stack trace of an `:exception` event could show its arguments.
   """
+
+  defmodule Error do
+    @moduledoc """
+    Says why `Isthmus.Pool.try_call/4` has no result. Only after `{:not_started, why}` is it certain that the function has
+    not run.
+
+    `:denied` and `:limit` need a bridge newer than 0.7.0 with `boundary: strict`, and a function at the same site.
+    Otherwise those failures can be `{:failed, :undef}` and `{:failed, :system_limit}`.
+
+    The error holds none of the call's arguments, unless the function has put them into its own failure.
+    """
+    defexception [:reason, :message]
+
+    @type reason :: {:not_started, :no_bridge | :denied | :limit} | :timeout | :noconnection | {:failed, term()}
+    @type t :: %__MODULE__{reason: reason(), message: String.t()}
+  end
+
+  @compile {:no_warn_undefined, :telemetry}
 
   # While a process has this name, no further warning is logged. The module has no other place to keep state.
   @warned :isthmus_pool_warned
@@ -31,6 +61,9 @@ defmodule Isthmus.Pool do
   @typedoc "What a node can wait for at boot: a service, or an exported group of a `:pg` scope that already runs."
   @type awaited :: service() | {:group, scope :: atom(), group :: term()}
 
+  @typep raised :: {:error | :exit | :throw, term(), Exception.stacktrace()}
+  @typep attempt :: {:ok, term()} | {:error, Error.reason(), raised()}
+
   @doc """
   Returns the address of an exported name, for `GenServer.call/3`, `GenServer.cast/2`, `send/2` and `Process.monitor/1`.
 
@@ -46,7 +79,31 @@ defmodule Isthmus.Pool do
   @doc "Calls an exported function with `:erpc.call/5`, through a bridge that serves this very function."
   @spec call(module(), atom(), [term()], timeout()) :: term()
   def call(module, function, args, timeout \\ 5_000) do
-    :erpc.call(bridge({:function, module, function, length(args)}), module, function, args, timeout)
+    case observed_attempt(module, function, args, timeout) do
+      {:ok, result} -> result
+      {:error, _reason, {kind, error, stack}} -> :erlang.raise(kind, error, stack)
+    end
+  end
+
+  @doc """
+  Like `call/4`, but returns a failure as an `Isthmus.Pool.Error`. If its reason is `{:not_started, why}`, the function
+  has not run, and the call is safe to repeat.
+  """
+  @spec try_call(module(), atom(), [term()], timeout()) :: {:ok, term()} | {:error, Error.t()}
+  def try_call(module, function, args, timeout \\ 5_000)
+
+  def try_call(module, function, args, timeout)
+      when is_atom(module) and is_atom(function) and is_integer(length(args)) and
+             (timeout in 0..4_294_967_295 or timeout == :infinity) do
+    with {:error, reason, _raised} <- observed_attempt(module, function, args, timeout) do
+      message = "#{Exception.format_mfa(module, function, length(args))} #{explain(reason)}"
+      {:error, %Error{reason: reason, message: message}}
+    end
+  end
+
+  # A FunctionClauseError would show the arguments.
+  def try_call(_module, _function, _args, _timeout) do
+    raise ArgumentError, "expected a module, a function name, a list of arguments, and milliseconds or :infinity"
   end
 
   @doc "Runs an exported function without waiting. Like every cast, it returns `:ok` even if nothing can be delivered."
@@ -112,6 +169,92 @@ defmodule Isthmus.Pool do
     if missing != [], do: :logger.warning("Starting although no Isthmus bridge serves #{inspect(missing)}")
     :ignore
   end
+
+  # No handler can be attached before the library has been loaded.
+  @spec observed_attempt(module(), atom(), [term()], timeout()) :: attempt()
+  defp observed_attempt(module, function, args, timeout) do
+    called = {module, function, length(args)}
+
+    if :erlang.module_loaded(:telemetry),
+      do: span(called, fn -> attempt(called, args, timeout) end),
+      else: attempt(called, args, timeout)
+  end
+
+  @spec span(mfa(), (() -> attempt())) :: attempt()
+  defp span({module, function, arity}, run) do
+    metadata = %{module: module, function: function, arity: arity, telemetry_span_context: make_ref()}
+    started = System.monotonic_time()
+    emit(:start, %{system_time: System.system_time(), monotonic_time: started}, metadata)
+
+    result = run.()
+
+    ended = System.monotonic_time()
+    emit(:stop, %{duration: ended - started, monotonic_time: ended}, Map.put(metadata, :outcome, outcome(result)))
+    result
+  end
+
+  @spec emit(:start | :stop, map(), map()) :: :ok
+  defp emit(event, times, metadata), do: :telemetry.execute([:isthmus, :pool, :call, event], times, metadata)
+
+  @spec outcome(attempt()) :: atom()
+  defp outcome({:ok, _}), do: :ok
+  defp outcome({:error, {:not_started, why}, _}), do: why
+  defp outcome({:error, {:failed, _}, _}), do: :failed
+  defp outcome({:error, lost, _}), do: lost
+
+  @spec attempt(mfa(), [term()], timeout()) :: attempt()
+  defp attempt({module, function, arity} = called, args, timeout) do
+    bridge({:function, module, function, arity})
+  catch
+    kind, error -> {:error, {:not_started, :no_bridge}, {kind, error, __STACKTRACE__}}
+  else
+    bridge -> call_through(bridge, called, args, timeout)
+  end
+
+  @spec call_through(node(), mfa(), [term()], timeout()) :: attempt()
+  defp call_through(bridge, {module, function, _arity} = called, args, timeout) do
+    before = assurance(bridge, called)
+
+    try do
+      {:ok, :erpc.call(bridge, module, function, args, timeout)}
+    catch
+      kind, error ->
+        # The bridge may have been reloaded or replaced during the call.
+        assured = if assurance(bridge, called) == before, do: before, else: :none
+        {:error, reason(kind, error, assured), {kind, error, __STACKTRACE__}}
+    end
+  end
+
+  # Without the strict boundary, a function can imitate any refusal. An older bridge, which may also be at the other
+  # site, can answer `system_limit` after the function has started.
+  @spec assurance(node(), mfa()) :: :none | :relayed | :direct
+  defp assurance(bridge, {module, function, _arity}) do
+    cond do
+      bridge not in members({:isthmus, :strict}) -> :none
+      bridge in members({:isthmus, :relayed, module, function}) -> :relayed
+      bridge in members({:isthmus, :relayed, module, :*}) -> :relayed
+      true -> :direct
+    end
+  end
+
+  @spec reason(:error | :exit | :throw, term(), :none | :relayed | :direct) :: Error.reason()
+  defp reason(:error, {:erpc, :system_limit}, :direct), do: {:not_started, :limit}
+  defp reason(:error, {:erpc, :noproc}, :direct), do: {:not_started, :denied}
+  # The strict boundary empties the stack of every failure that crosses it, so this one is the bridge's own.
+  defp reason(:error, {:exception, :undef, [_ | _]}, assured) when assured != :none, do: {:not_started, :denied}
+  defp reason(:error, {:erpc, lost}, _) when lost in [:timeout, :noconnection], do: lost
+  defp reason(:error, {:exception, error, _stack}, _), do: {:failed, error}
+  defp reason(:throw, _value, _), do: {:failed, :nocatch}
+  defp reason(_kind, {_tag, error}, _), do: {:failed, error}
+  defp reason(_kind, error, _), do: {:failed, error}
+
+  @spec explain(Error.reason()) :: String.t()
+  defp explain({:not_started, :no_bridge}), do: "has not run, because no bridge serves it"
+  defp explain({:not_started, :denied}), do: "has not run, because the bridge denied the call"
+  defp explain({:not_started, :limit}), do: "has not run, because the call exceeded a limit"
+  defp explain(:timeout), do: "did not answer within the timeout, and may have run"
+  defp explain(:noconnection), do: "may have run, but its node or the bridge disconnected"
+  defp explain({:failed, kind}), do: "may have run, and failed with #{inspect(kind, limit: 10, printable_limit: 200)}"
 
   @spec warn_unserved(service()) :: :ok
   defp warn_unserved(service) do
@@ -214,7 +357,8 @@ defmodule Isthmus.Pool do
 
   # The exported patterns of a module, such as "get_*", that match a function.
   defp patterns(module, function) do
-    groups = for group <- :pg.which_groups(:isthmus), do: with({:isthmus, :reserve, inner} <- group, do: inner)
+    all = if may_have_patterns?(module), do: :pg.which_groups(:isthmus), else: []
+    groups = for group <- all, do: with({:isthmus, :reserve, inner} <- group, do: inner)
 
     for {:isthmus, :function, ^module, pattern, _} <- groups,
         is_binary(pattern),
@@ -223,6 +367,13 @@ defmodule Isthmus.Pool do
   rescue
     # No bridge has started the scope yet.
     ArgumentError -> []
+  end
+
+  # Listing all groups is slow, and every refused call would pay for it during an outage.
+  @spec may_have_patterns?(module()) :: boolean()
+  defp may_have_patterns?(module) do
+    serving = members({:module, module}) ++ members({:isthmus, :reserve, {:module, module}})
+    :lists.usort(serving) -- members({:isthmus, :literal, module}) != []
   end
 
   defp matches?("*" <> rest, ""), do: matches?(rest, "")

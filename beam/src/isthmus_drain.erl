@@ -1,0 +1,153 @@
+%% A child that lets exported functions finish when the application stops. Put it after the children that they use:
+%%
+%%     Children = [Payments, isthmus_drain:child_spec(billing_ready)]
+%%
+%% It registers the name that the routes have under `ready'. When it stops, it gives that name up, so that the bridges send
+%% new calls to other nodes. It then waits for all exported functions on this node, by default for at most 15 seconds.
+%%
+%% It cannot see calls to an exported server, or processes that a function has left behind. For those, put
+%% isthmus_drain:child_spec(5000) before it, which waits for that many milliseconds.
+-module(isthmus_drain).
+-behaviour(gen_server).
+-export([child_spec/1, child_spec/2, start_link/1, start_link/2]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-define(TIMEOUT_MS, 15000).
+-define(POLL_MS, 50).
+%% Bridges up to 0.7.0 cannot say whether a request or a result is on its way, so the node must stay idle for this long.
+-define(OLD_BRIDGE_MS, 3000).
+-define(IS_TIMEOUT(Ms), (Ms =:= infinity orelse (is_integer(Ms) andalso Ms >= 0 andalso Ms =< 16#FFFFFFFF))).
+
+-type state() :: {sleep, timeout()} | {drain, Marker :: pid(), timeout()}.
+%% The creation of each bridge's node.
+-type bridges() :: #{node() => binary()}.
+
+-spec child_spec(Ready :: atom() | timeout()) -> supervisor:child_spec().
+child_spec(Ms) when ?IS_TIMEOUT(Ms) -> #{id => ?MODULE, start => {?MODULE, start_link, [Ms]}, shutdown => infinity};
+child_spec(Ready) -> child_spec(Ready, ?TIMEOUT_MS).
+
+-spec child_spec(atom(), timeout()) -> supervisor:child_spec().
+child_spec(Ready, Timeout) when is_atom(Ready), ?IS_TIMEOUT(Timeout) ->
+    #{id => {?MODULE, Ready}, start => {?MODULE, start_link, [Ready, Timeout]}, shutdown => infinity}.
+
+-spec start_link(timeout()) -> gen_server:start_ret().
+start_link(Ms) when ?IS_TIMEOUT(Ms) -> gen_server:start_link(?MODULE, {sleep, Ms}, []).
+
+-spec start_link(atom(), timeout()) -> gen_server:start_ret().
+start_link(Ready, Timeout) when is_atom(Ready), ?IS_TIMEOUT(Timeout) ->
+    gen_server:start_link(?MODULE, {drain, Ready, Timeout}, []).
+
+-spec init({sleep, timeout()} | {drain, atom(), timeout()}) -> {ok, state()} | {stop, term()}.
+init({sleep, Ms}) ->
+    process_flag(trap_exit, true),
+    {ok, {sleep, Ms}};
+init({drain, Ready, Timeout}) ->
+    process_flag(trap_exit, true),
+
+    %% The name needs a process of its own, because a monitor reports an exit, but not that a name was unregistered.
+    case gen_server:start_link({local, Ready}, ?MODULE, {sleep, 0}, []) of
+        {ok, Marker} -> {ok, {drain, Marker, Timeout}};
+        {error, Reason} -> {stop, Reason}
+    end.
+
+-spec handle_call(term(), gen_server:from(), state()) -> {reply, {error, unknown_request}, state()}.
+handle_call(_Request, _From, State) -> {reply, {error, unknown_request}, State}.
+
+-spec handle_cast(term(), state()) -> {noreply, state()}.
+handle_cast(_Request, State) -> {noreply, State}.
+
+%% If the name is lost, the supervisor should restart this child at once.
+-spec handle_info(term(), state()) -> {noreply, state()} | {stop, term(), state()}.
+handle_info({'EXIT', Marker, Reason}, {drain, Marker, _}) -> {stop, Reason, {sleep, 0}};
+handle_info(_Message, State) -> {noreply, State}.
+
+-spec terminate(term(), state()) -> ok.
+terminate(_Reason, {sleep, Ms}) ->
+    timer:sleep(Ms);
+terminate(_Reason, {drain, Marker, Timeout}) ->
+    Bridges = bridges(Marker),
+    exit(Marker, shutdown),
+    receive {'EXIT', Marker, _} -> ok end,
+
+    %% A signal to a frozen bridge can suspend its sender, so another process does the asking.
+    Waiter = spawn_link(fun() -> wait(Bridges, old_bridges(), busy) end),
+    receive
+        {'EXIT', Waiter, _} -> ok
+    after Timeout ->
+        exit(Waiter, kill),
+        logger:warning("The Isthmus drain has timed out after ~b ms. ~ts", [Timeout, cause(running(Bridges))])
+    end.
+
+-spec cause([pid()]) -> unicode:chardata().
+cause([]) -> "No exported function is running, but a bridge has not confirmed that it has all results.";
+cause(Running) -> io_lib:format("Exported functions that are still running: ~b.", [length(Running)]).
+
+%% Outside a pool, a bridge shows only by its monitor of the name.
+-spec bridges(pid()) -> bridges().
+bridges(Marker) ->
+    Watchers = case process_info(Marker, monitored_by) of
+        {monitored_by, All} -> [Pid || Pid <- All, is_pid(Pid), lists:member(node(Pid), nodes(hidden))];
+        undefined -> []
+    end,
+    maps:from_list([{node(Pid), creation(Pid)} || Pid <- Watchers ++ members(precise)]).
+
+%% These bridges are not asked, because they would log the question as a denial.
+-spec old_bridges() -> [node()].
+old_bridges() -> [node(Pid) || Pid <- members(precise) -- members(drains)].
+
+-spec members(precise | drains) -> [pid()].
+members(Group) -> pg:get_members(isthmus, {isthmus, Group}).
+
+%% One idle round is not enough, because its question may have overtaken the news that the name has gone.
+-spec wait(bridges(), Old :: [node()], busy | {idle_since, integer()}) -> ok.
+wait(Bridges, Old, Before) ->
+    timer:sleep(?POLL_MS),
+    Answers = [{Bridge, ask(Bridge)} || Bridge <- maps:keys(Bridges) -- Old],
+    AllOld = Old ++ [Bridge || {Bridge, unknown} <- Answers],
+    IsBusy = lists:keymember(busy, 2, Answers) orelse running(Bridges) =/= [],
+    Now = erlang:monotonic_time(millisecond),
+
+    case Before of
+        _ when IsBusy -> wait(Bridges, AllOld, busy);
+        busy -> wait(Bridges, AllOld, {idle_since, Now});
+        {idle_since, Since} when AllOld =/= [], Now - Since < ?OLD_BRIDGE_MS -> wait(Bridges, AllOld, Before);
+        {idle_since, _} -> ok
+    end.
+
+%% Asks whether a bridge has a request for this node, or waits for a result from it. A monitor would dial a bridge that has gone.
+-spec ask(node()) -> busy | idle | unknown.
+ask(Bridge) ->
+    case lists:member(Bridge, nodes(connected)) of
+        true -> answer(monitor(process, {isthmus_drain, Bridge}));
+        false -> idle
+    end.
+
+-spec answer(reference()) -> busy | idle | unknown.
+answer(Monitor) ->
+    receive
+        {'DOWN', Monitor, _, _, busy} -> busy;
+        {'DOWN', Monitor, _, _, Reason} when Reason =:= idle; Reason =:= noconnection -> idle;
+        {'DOWN', Monitor, _, _, _} -> unknown
+    end.
+
+%% This also finds casts, and calls whose caller has given up or whose bridge has gone.
+-spec running(bridges()) -> [pid()].
+running(Bridges) -> [Pid || Pid <- processes(), is_exported(process_info(Pid, [parent, group_leader]), Bridges)].
+
+%% A bridge makes `user' the group leader of a function, unless the policy sends its output to the caller. A remote shell
+%% and the bridge's own processes have their group leader on another node.
+-spec is_exported([{atom(), term()}] | undefined, bridges()) -> boolean().
+is_exported([{parent, Parent}, {group_leader, Leader}], Bridges) when is_pid(Parent), node(Parent) =/= node() ->
+    is_proxy(Parent, Bridges) orelse (Leader =:= whereis(user) andalso not lists:member(node(Parent), nodes()));
+is_exported(_Info, _Bridges) ->
+    false.
+
+%% The pid of a caller in another cluster has the bridge's node name, but another creation.
+-spec is_proxy(pid(), bridges()) -> boolean().
+is_proxy(Pid, Bridges) -> is_map_key(node(Pid), Bridges) andalso creation(Pid) =/= map_get(node(Pid), Bridges).
+
+%% The external term format of a pid ends with its creation.
+-spec creation(pid()) -> binary().
+creation(Pid) ->
+    Encoded = term_to_binary(Pid),
+    binary:part(Encoded, byte_size(Encoded), -4).

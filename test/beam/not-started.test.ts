@@ -1,0 +1,145 @@
+// The promise: `try_call` never says `not_started` of a call that has run.
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it } from "vitest";
+import type { Beam } from "../support/beam.ts";
+import { freePort } from "../support/epmd.ts";
+import { isNightly } from "../support/nightly.ts";
+import { RandomBytes } from "../support/random-bytes.ts";
+import { type Release, ServiceScene, served } from "./service-scene.ts";
+
+const SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
+const NOT_STARTED = ["no_bridge", "denied", "limit"];
+const SECRET = "the-secret-that-both-sites-have-in-common";
+const UNLISTED = "{echo, #{'__struct__' => unlisted}}";
+const LARGE = "{echo, <<0:16000>>}";
+/** With three nodes, a bridge runs out of identities after it has started a function. */
+const FEW_IDENTITIES = { limits: { max_identities: 2 } };
+
+function route(name: string, more: object = {}): object {
+  const where = { from: "shop", to: "billing", nodes: "billing*", balance: "round_robin" };
+  return { ...where, function: `service_probe:${name}/2`, ...more };
+}
+
+/** The files of two sites. North reaches billing's nodes itself, and as the cluster `depot` through south. */
+async function twoSites(scene: ServiceScene, count: number) {
+  const port = await freePort();
+  const clusters = { shop: scene.cluster("shop"), billing: scene.cluster("billing", count) };
+  const routes = [
+    route("plain"),
+    route("rated", { rate: { per_second: 2, burst: 1 } }),
+    route("small", { max_bytes: 1000 }),
+  ];
+  const north = (relayed = "far") => ({
+    clusters: { ...clusters, depot: { site: "south", joins: "shop" } },
+    routes: [
+      ...routes,
+      route(relayed === "far" ? "capped" : "far"),
+      { from: "shop", to: "depot", function: `service_probe:${relayed}/2` },
+    ],
+    trunk: { site: "north", sites: { south: { connect: `ws://127.0.0.1:${port}/trunk`, secret: SECRET } } },
+  });
+  const south = {
+    pool: { name: "south" },
+    clusters: { depot: clusters.billing, shop: { site: "north" } },
+    routes: [route("*", { to: "depot", max_bytes: 1000 })],
+    trunk: { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: { secret: SECRET } } },
+  };
+  return { alone: { clusters, routes }, north, south };
+}
+
+/** The reason that both helpers give. */
+async function reason(shop: Beam, name: string, deed: string): Promise<string> {
+  const call = `try_call(service_probe, ${name}, [0, ${deed}], 60000)`;
+  const erlang = await shop.eval(`element(2, isthmus_pool:${call})`);
+  expect(await shop.eval(`maps:get(reason, element(2, 'Elixir.Isthmus.Pool':${call}))`)).toBe(erlang);
+  return erlang;
+}
+
+it("only a new strict bridge's own refusals are certain", async () => {
+  const scene = await ServiceScene.start();
+  const [shop] = await Promise.all([scene.node("shop1"), scene.node("billing1")]);
+  const { alone, north, south } = await twoSites(scene, 1);
+  await scene.bridge("south", south);
+  let bridge = await scene.bridge("a", north());
+  for (const name of ["small", "far"]) await served(shop, name);
+
+  expect(await reason(shop, "small", LARGE)).toBe("{not_started,limit}");
+  expect(await reason(shop, "small", UNLISTED)).toBe("{not_started,denied}");
+  expect(await reason(shop, "plain", "{echo, fun() -> ok end}")).toBe("{not_started,denied}");
+  expect(await reason(shop, "far", LARGE)).toBe("{failed,system_limit}");
+  expect(await reason(shop, "far", UNLISTED)).toBe("{failed,undef}");
+
+  for (const [boundary, release] of [
+    ["strict", "0.7.0"],
+    ["standard", "today"],
+    ["log", "today"],
+  ] as const) {
+    await bridge.kill();
+    await served(shop, "small", 0);
+    expect(await reason(shop, "small", LARGE)).toBe("{not_started,no_bridge}");
+
+    bridge = await scene.bridge("a", { ...alone, boundary }, release);
+    await served(shop, "small");
+    const imitation = "{raise, error, undef, [{service_probe, small, [1, 2], []}]}";
+    expect(await reason(shop, "small", LARGE)).toBe("{failed,system_limit}");
+    expect(await reason(shop, "small", imitation)).toBe("{failed,undef}");
+  }
+});
+
+it(`holds through kills, reloads and full limits, with the seed ${SEED}`, { timeout: 600_000 }, async () => {
+  const random = new RandomBytes(0);
+  random.seed(SEED, 0);
+  const scene = await ServiceScene.start();
+  const shop = await scene.node("shop1");
+  const billing = await Promise.all([1, 2, 3].map((n) => scene.node(`billing${n}`)));
+  const { alone, north, south } = await twoSites(scene, billing.length);
+
+  const files = { a: north(), b: alone, south };
+  const run = (name: keyof typeof files, release: Release) =>
+    scene.bridge(name, { ...files[name], ...FEW_IDENTITIES }, release);
+  const bridges = {
+    south: await run("south", "0.7.0"),
+    a: await run("a", "today"),
+    b: await run("b", "0.7.0"),
+  };
+  await served(shop, "plain", 2);
+  await served(shop, "far");
+
+  async function replaceBridge(): Promise<void> {
+    const name = random.pick(["a", "b", "south"] as const);
+    await bridges[name].kill();
+    bridges[name] = await run(name, name === "a" || random.once(2) ? "today" : "0.7.0");
+  }
+  async function replaceNode(): Promise<void> {
+    const i = random.below(billing.length);
+    await billing[i]!.kill();
+    billing[i] = await scene.node(`billing${i + 1}`);
+  }
+  function reload(): void {
+    scene.configure("a", { ...north(random.pick(["far", "capped"])), ...(random.once(2) && FEW_IDENTITIES) });
+    bridges.a.signal("SIGHUP");
+  }
+
+  await shop.eval(`service_probe:start_calls(${SEED})`);
+  await expect.poll(() => scene.ran().size).toBeGreaterThan(300);
+  for (let step = 0; step < (isNightly ? 40 : 8); step++) {
+    await random.pick([replaceBridge, replaceNode, reload])();
+    await sleep(random.below(1500));
+  }
+  await Promise.all([bridges.a.kill(), bridges.b.kill()]);
+  await served(shop, "plain", 0);
+
+  const printed = await shop.eval("service_probe:stop_calls()");
+  const calls = Array.from(printed.matchAll(/\{(\d+),(\w+),(\w+)\}/g), ([, id, name, outcome]) => ({
+    id,
+    name,
+    outcome,
+  }));
+  const ran = scene.ran();
+  expect(calls.filter(({ id, outcome }) => NOT_STARTED.includes(outcome) && ran.has(id))).toEqual([]);
+  expect(calls.filter(({ id, outcome }) => outcome === "ok" && !ran.has(id))).toEqual([]);
+
+  const seen = new Set(calls.map(({ name, outcome }) => `${name} ${outcome}`));
+  const expected = ["plain ok", "plain denied", "plain failed", "rated limit", "small limit", "far failed"];
+  expect(expected.filter((kind) => !seen.has(kind))).toEqual([]);
+});

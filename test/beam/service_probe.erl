@@ -1,0 +1,73 @@
+%% Both ends of the calls in not-started.test.ts and drain.test.ts.
+-module(service_probe).
+-export([plain/2, rated/2, small/2, capped/2, far/2]).
+-export([start_calls/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
+
+%% These differ only in their routes.
+plain(Id, Deed) -> run(Id, Deed).
+rated(Id, Deed) -> run(Id, Deed).
+small(Id, Deed) -> run(Id, Deed).
+capped(Id, Deed) -> run(Id, Deed).
+far(Id, Deed) -> run(Id, Deed).
+
+%% The journal is a file, so that it survives a node that is killed.
+run(Id, Deed) ->
+    ok = file:write_file(os:getenv("JOURNAL"), [integer_to_list(Id), "\n"], [append, raw]),
+    act(Deed).
+
+act({echo, Value}) -> Value;
+act({sleep, Ms}) -> timer:sleep(Ms);
+act({raise, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack);
+act({signal, Reason}) -> exit(self(), Reason);
+act(hold) -> register(held, self()), receive release -> released end.
+
+%% Half of these fail in a way that resembles a refusal.
+deeds(Function) ->
+    [{echo, ok}, {echo, ok}, {sleep, 30}, {sleep, 300}, {echo, <<0:16000>>}, {echo, #{'__struct__' => unlisted}},
+     {raise, error, undef, [{?MODULE, Function, [1, 2], []}]},
+     {raise, error, {erpc, system_limit}, []},
+     {raise, error, system_limit, []},
+     {raise, exit, {noproc, {function, ?MODULE, Function, 2}}, []},
+     {raise, throw, {erpc, system_limit}, []},
+     {signal, system_limit}].
+
+start_calls(Seed) ->
+    Start = fun(N) -> spawn(fun() -> rand:seed(exsss, {Seed, N, 0}), calls([]) end) end,
+    put(callers, lists:map(Start, lists:seq(1, 8))),
+    ok.
+
+%% Returns the id, function and outcome of each call.
+stop_calls() ->
+    Callers = erase(callers),
+    [Caller ! {stop, self()} || Caller <- Callers],
+    lists:append([receive {Caller, Calls} -> Calls end || Caller <- Callers]).
+
+calls(Done) ->
+    receive
+        {stop, From} -> From ! {self(), Done}
+    after 10 ->
+        Id = erlang:unique_integer([positive]),
+        Function = pick([plain, rated, small, capped, far]),
+        Helper = pick([isthmus_pool, 'Elixir.Isthmus.Pool']),
+        Args = [Id, pick(deeds(Function))],
+
+        %% A process keeps its bridge, so only new ones reach a bridge that has restarted.
+        {_, Monitor} = spawn_monitor(fun() -> exit(Helper:try_call(?MODULE, Function, Args, 200)) end),
+        receive {'DOWN', Monitor, _, _, Result} -> calls([{Id, Function, outcome(Result)} | Done]) end
+    end.
+
+outcome({ok, _}) -> ok;
+outcome({error, #{reason := Reason}}) -> outcome({error, Reason});
+outcome({error, {not_started, Why}}) -> Why;
+outcome({error, {failed, _}}) -> failed;
+outcome({error, Lost}) -> Lost.
+
+pick(List) -> lists:nth(rand:uniform(length(List)), List).
+
+serve(Timeout) ->
+    {ok, Supervisor} = supervisor:start_link({local, ?MODULE}, ?MODULE, Timeout),
+    unlink(Supervisor).
+
+stop_serving() -> gen_server:stop(?MODULE).
+
+init(Timeout) -> {ok, {#{}, [isthmus_drain:child_spec(ready, Timeout)]}}.
