@@ -34,7 +34,7 @@ function scene({ hasClients = true } = {}) {
   }
 
   async function spawnSleeper(_node, _module, _name, _args, { monitor }) {
-    const sleeper = shop.table.spawn({ onExit: monitor });
+    const sleeper = shop.table.spawn({ onMessage: (reason) => sleeper.exit(reason), onExit: monitor });
     sleepers.set(sleeper.pid, sleeper);
     return sleeper;
   }

@@ -11,7 +11,7 @@ export function seatName(pool: string, cluster: string, scope: string): Atom {
   return atom(PREFIX + createHash("sha256").update(name).digest("hex"));
 }
 
-/** Whether a group is named like a seat of any pool. */
-export function isSeatName(group: Term): boolean {
-  return group instanceof Atom && group.text.startsWith(PREFIX);
+/** Whether a group or a process is named like a seat of any pool. */
+export function isSeatName(name: Term | undefined): boolean {
+  return name instanceof Atom && name.text.startsWith(PREFIX);
 }
