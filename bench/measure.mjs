@@ -91,7 +91,13 @@ export async function start(core, ready, command, args, epmdPort = epmd.port) {
     child.stdin.write(`${words}\n`);
     return answer();
   };
-  return { pid: child.pid, first, ask, stop: () => child.kill("SIGKILL") };
+  return {
+    pid: child.pid,
+    first,
+    ask,
+    printedBytes: () => child.stdout.bytesRead,
+    stop: () => child.kill("SIGKILL"),
+  };
 }
 
 /** Starts a BEAM in one of the roles of isthmus_bench.erl. Source and sink share core 0, and the measured program has core 1. */

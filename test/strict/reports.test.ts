@@ -137,7 +137,7 @@ ${route("Billing.Api.*")}${more}
       const costly = [
         'String.duplicate("a", 20_000)',
         "Bitwise.bsl(1, 8 * 600)",
-        "Enum.reduce(1..8, 0, &%{&2 => &1})",
+        "Enum.reduce(1..40, 0, &%{&1 => &2})",
       ];
       for (const argument of costly) {
         logStart = billing.output.length;

@@ -41,11 +41,6 @@ interface EnclosingKeys {
 
 const NO_KEYS: EnclosingKeys = { count: 0, comparisons: 0 };
 
-/** Reads the next term, and returns the first limit that it exceeds. If there is one, the position is meaningless. */
-export function exceededLimit(term: CanonicalTerm): TermLimit | undefined {
-  return new LimitReader(term, 0).read(0);
-}
-
 /** Checks the parts of one message. Each method reads one term, and returns the first limit that it exceeds. */
 export class LimitReader {
   readonly #term: CanonicalTerm;

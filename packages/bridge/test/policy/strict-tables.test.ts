@@ -190,7 +190,10 @@ describe("a request", () => {
       what: "address",
     });
     expect(
-      judge("{pid, a}", [grant(["call"])], { operation: CALL, form: readForm(written("{pid, a}"), true) }),
+      judge("{pid, {call, m, f, [], user}}", [grant(["call"])], {
+        operation: CALL,
+        form: readForm(written("{pid, a}"), true),
+      }),
     ).toBeUndefined();
   });
 
@@ -399,4 +402,24 @@ it("a request with too many terms is denied", () => {
   };
   expect(withTerms(MAX_SEARCHED_TERMS)).toBeUndefined();
   expect(withTerms(MAX_SEARCHED_TERMS + 1)?.what).toBe("size");
+});
+
+describe.each([
+  ["[ref, m, f, [1, {[]}] TAIL]", CALL],
+  ['[ref, m, f, "ab" TAIL]', CALL],
+  ["[m, f, [] TAIL]", CAST],
+  ["[ref, m, f, [[a | b] TAIL]]", CALL],
+  ["[m, f, [1 TAIL]]", CAST],
+  ["{'$gen_call', {pid, [alias|ref]}, {call, m, f, [a TAIL], user}}", CALL],
+  ["{'$gen_cast', {cast, m, f, [a TAIL], user}}", CAST],
+  ["{pid, {call, m, f, [a TAIL], user}}", CALL],
+])("the function call %s", (template, operation) => {
+  it("enters only with a proper list", () => {
+    const verdicts = ["", "| 0", "| {[]}"].map((tail) => {
+      const text = template.replace("TAIL", tail);
+      const form = text.startsWith("{") ? readForm(written(text), true) : undefined;
+      return judge(text, [grant(["call", "cast"])], { operation, form })?.what;
+    });
+    expect(verdicts).toEqual([undefined, "malformed", "malformed"]);
+  });
 });

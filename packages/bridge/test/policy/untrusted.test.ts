@@ -4,7 +4,6 @@ import { describe, expect, it } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";
 import { compileUntrusted } from "../../src/plan/untrusted-clusters.ts";
 import { CanonicalTerm, MAX_SEARCHED_DEPTH } from "../../src/policy/canonical-term.ts";
-import { exceededLimit } from "../../src/policy/term-limits.ts";
 import { isAllowedReason, judgeUntrusted } from "../../src/policy/untrusted.ts";
 import { written } from "./written-terms.ts";
 
@@ -156,10 +155,18 @@ describe("a value type", () => {
     ["microsecond", 0],
     ["time_zone", `<<"${"x".repeat(256)}">>`],
     ["time_zone", "#{}"],
+    ["time_zone", "<<85, 10>>"],
+    ["time_zone", "<<255>>"],
+    ["zone_abbr", "<<27>>"],
+    ["zone_abbr", "<<127>>"],
     ["calendar", "place"],
     ["id", 1],
   ])("is denied with an unusual %s", (key, value) => {
     expect(withField(key, value)).toBe("fields");
+  });
+
+  it.each(["America/Port-au-Prince", "Etc/UTC+5:30", "-03", ""])("may have the zone '%s'", (name) => {
+    expect(withField("time_zone", `<<"${name}">>`)).toBeUndefined();
   });
 
   it("is denied without a field, and a set with anything but members", () => {
@@ -168,6 +175,10 @@ describe("a value type", () => {
       expect(judge(struct("MapSet", { map }))?.what).toBe("fields");
     expect(judge("#{'__struct__' => {}}")).toEqual({ what: "fields", structs: [""] });
   });
+});
+
+it("an exception that is not listed has only a printable message", () => {
+  expect(judge(BUILT.replace("<<>>", "<<10>>"), "reason")?.what).toBe("fields");
 });
 
 it("a denial names each missing atom and struct once, up to a limit", () => {
@@ -278,8 +289,6 @@ describe("the limits on shapes", () => {
   ])("%s applies to %s", (limit, _, allowed, denied) => {
     const shapes = [allowed, denied];
     expect(shapes.map((shape) => limitOf(shape))).toEqual([undefined, limit]);
-    const readers = shapes.map((shape) => new CanonicalTerm().start(written("shape", { shape })));
-    expect(readers.map(exceededLimit)).toEqual([undefined, limit]);
 
     expect(limitOf(denied, "[ref, m, f, [shape]]", "erpc")).toBe(limit);
     expect(limitOf(denied, "{t, shape}", "reply")).toBe(limit);

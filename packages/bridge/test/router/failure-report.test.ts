@@ -1,6 +1,6 @@
 // What a node is asked to crash with. test/strict/reports.test.ts shows what real nodes make of it.
 import { SIGNAL } from "@isthmus/core/channel";
-import { atom, encode, parseTerm } from "@isthmus/etf";
+import { atom, encode, equals, parseTerm } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { reportOf } from "../../src/router/functions/failure-report.ts";
@@ -16,6 +16,8 @@ function signalOf(text: string) {
   const kind = text.includes("badrpc") ? SIGNAL.SEND : SIGNAL.DOWN;
   return { kind, bytes, bodyStart: 1, bodyEnd: bytes.length };
 }
+
+const inMaps = (depth: number, text: string) => `${"#{1 => ".repeat(depth)}${text}${"}".repeat(depth)}`;
 
 const report = (way: string, text: string) =>
   reportOf(signalOf(text), { way: atom(way), kind: atom("kind") }, "api:run/1");
@@ -36,7 +38,7 @@ it.each([
 it("keeps only the parts of a stack that a logger can print without running code", () => {
   const explained = "{erlang, abs, [a], [{error_info, #{module => erl_erts_errors}}]}";
   const stack = `[${explained}, 1, {m, f, 256, []}, {m, f, [a | b], []}, {1, f, 0, []},
-    {m, f, 0, [{error_info, #{}}, {error_info, #{module => os}}, {file, 1}, {file, [-1]}, {line, a}]} | tail]`;
+    {m, f, 0, [{error_info, #{}}, {error_info, #{module => os}}, {file, 1}, {file, [-1]}, {file, [10]}, {line, a}]} | tail]`;
   expect(report("error", `{tag, error, oops, ${stack}}`)).toEqual(
     parseTerm(`[error, oops, [${explained}, {m, f, 0, []}, ${CALLED}]]`),
   );
@@ -46,7 +48,9 @@ it.each([
   ["more than 16 KiB", `<<"${"a".repeat(17_000)}">>`],
   ["a long list", `[${"a,".repeat(50_000)}a]`],
   ["a large integer", String(2n ** 4200n)],
-  ["nested keys", `${"#{".repeat(6)}1${" => 1}".repeat(6)}`],
+  ["deep maps", inMaps(40, "1")],
+  ["a list that would be indented far", inMaps(25, `[${"[],".repeat(4000)}[]]`)],
+  ["a binary that would be indented far", inMaps(25, `<<${"1,".repeat(9000)}1>>`)],
 ])("reports only the kind and the places of a failure with %s", (_, value) => {
   const brief = parseTerm(`[error, {too_large_to_report, kind}, [{api, run, 1, ${PLACE}}]]`);
   expect(report("error", `{tag, error, {kind, ${value}}, [{api, run, [a], ${PLACE}}]}`)).toEqual(brief);
@@ -54,6 +58,18 @@ it.each([
   expect(report("exit", `{tag, exit, {kind, ${value}}}`)).toEqual(
     parseTerm(`[error, {too_large_to_report, {exit, kind}}, [${CALLED}]]`),
   );
+});
+
+it("reports an exception with nested Ecto changesets whole", () => {
+  const changeset = (changes: string) => `#{'__struct__' => 'Elixir.Ecto.Changeset', changes => #{${changes}},
+    errors => [{name, {<<"is invalid">>, [{validation, cast}]}}],
+    data => #{'__struct__' => 'Elixir.Shop.Line', id => 7, note => <<"${"a".repeat(300)}">>,
+      '__meta__' => #{'__struct__' => 'Elixir.Ecto.Schema.Metadata', state => loaded}}}`;
+  const withLines = (line: string) => changeset(`lines => [${line}, ${line}]`);
+  const exception = `#{changeset => ${withLines(withLines(withLines(changeset(""))))}}`;
+
+  const [, reason] = report("error", `{tag, error, ${exception}, []}`);
+  expect(equals(reason, parseTerm(exception))).toBe(true);
 });
 
 it("does not take a returned badrpc for a failure", () => {

@@ -8,11 +8,8 @@ import { atom, encode, Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { partsOf } from "../../plan/mfa.ts";
 import type { Reduced } from "../../policy/answers.ts";
-import { CanonicalTerm } from "../../policy/canonical-term.ts";
-import { exceededLimit } from "../../policy/term-limits.ts";
-import { ANY_TARGET, CopiedTerm } from "../copied-term.ts";
 import { stateOf } from "../state-of.ts";
-import { unlessMalformed } from "../unless-malformed.ts";
+import { indentationOf } from "./indentation.ts";
 import { briefCrash, type Crash, wholeCrash } from "./read-crash.ts";
 
 const RAISE = { module: atom("erlang"), function: atom("raise"), arity: 3 };
@@ -21,17 +18,15 @@ const ERROR = atom("error");
 const NO_OPTIONS = new TermBody().of([]);
 /** The node prints a failure, and with it whatever the caller has sent. */
 const MAX_BYTES = 16 * 1024;
-
-// One copy and one reader are enough, because failures are reported one at a time.
-const unsent = CopiedTerm.unchanged();
-const term = new CanonicalTerm();
+/** A level takes up to seven spaces, so a report stays below 1 MB. `bench/shapes.mjs` checks that. */
+const MAX_INDENTATION = 100_000;
 
 /**
  * The arguments with which `erlang:raise/3` repeats the failure in `signal`.
  * @param mfa the called function, if it is known
  */
 export function reportOf(signal: Signal, reduced: Reduced, mfa: string | undefined): Term[] {
-  const whole = isWithinLimits(signal) ? wholeCrash(signal, reduced) : undefined;
+  const whole = signal.bodyEnd - signal.bodyStart <= MAX_BYTES ? wholeCrash(signal, reduced) : undefined;
   const { reason, stack } = whole !== undefined && isSmall(whole) ? whole : briefCrash(signal, reduced);
   return [ERROR, reason, mfa === undefined ? stack : withCalledFunction(stack, mfa)];
 }
@@ -43,17 +38,9 @@ export function sendReport(connection: Connection, user: Pid, report: Term[]): v
   connection.signals.spawnRequest(ref, from, user, RAISE, NO_OPTIONS, new TermBody().of(report), undefined);
 }
 
-function isWithinLimits(signal: Signal): boolean {
-  const { bodyStart, bodyEnd } = signal;
-  if (bodyEnd - bodyStart > MAX_BYTES) return false;
-
-  const copy = unlessMalformed(() => unsent.copy(signal, bodyStart, bodyEnd, ANY_TARGET));
-  return copy !== undefined && exceededLimit(term.start(copy.out)) === undefined;
-}
-
 function isSmall({ reason, stack }: Crash): boolean {
   // Atoms arrive as short references to a cache, so a failure can be much larger than its signal.
-  return encode([reason, stack]).length <= MAX_BYTES;
+  return encode([reason, stack]).length <= MAX_BYTES && indentationOf([reason, stack]) <= MAX_INDENTATION;
 }
 
 /** An exit or a throw has no stack, and a tail call removes the called function from that of an error. */

@@ -27,6 +27,8 @@ const TOO_LARGE = atom("too_large_to_report");
 const EXPLAINERS: ReadonlySet<Term | undefined> = new Set(
   ["erl_erts_errors", "erl_kernel_errors", "erl_stdlib_errors"].map((name) => atom(name)),
 );
+/** Printing a deep term is slow, and an exception with nested Ecto structs needs only half of this depth. */
+const PRINTED_TERMS = { ...OWN_TERMS, maxDepth: 32 };
 const MAX_ENTRIES = 32;
 const MAX_ARITY = 255;
 const MAX_FILE_LENGTH = 255;
@@ -81,7 +83,7 @@ function readStructName(reader: TermReader): Atom | undefined {
 /** The failure with all its values, or undefined if it exceeds the limits of the reader. */
 export function wholeCrash(signal: Signal, { way }: Reduced): Crash | undefined {
   return unlessMalformed(() => {
-    const reader = readerOf(signal, OWN_TERMS);
+    const reader = readerOf(signal, PRINTED_TERMS);
     goToReason(reader, signal, way);
     const reason = reader.term();
 
@@ -202,7 +204,10 @@ function itemsOf(location: Term | undefined): Tuple[] {
 
 function isPlace({ elements: [key, value] }: Tuple): boolean {
   if (key === LINE) return Number.isSafeInteger(value);
-  return key === FILE && Array.isArray(value) && value.length <= MAX_FILE_LENGTH && isCharlist(value, true);
+  if (key !== FILE || !Array.isArray(value) || value.length > MAX_FILE_LENGTH) return false;
+
+  // Elixir prints a file's name without escaping it.
+  return isCharlist(value, true) && !/\p{Cc}/u.test(String.fromCodePoint(...value));
 }
 
 function isExplanation({ elements: [key, value] }: Tuple): boolean {

@@ -1,0 +1,143 @@
+// Measures how much one failing or malformed call of an untrusted cluster makes a node log, with Erlang's and
+// with Elixir's default logger. Each row has the most that any depth and size of its shape has caused.
+import { execFileSync } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { startNode } from "@isthmus/core";
+import { TermBody } from "@isthmus/core/channel";
+import { epmdResolver } from "@isthmus/epmd-client";
+import { atom, ImproperList, Reference, tuple } from "@isthmus/etf";
+import { bridge, cluster, folder, HOST, need, options, start } from "../measure.mjs";
+import { table } from "../table.mjs";
+import { nested, times } from "./terms.mjs";
+
+const MAX_BYTES = 1_000_000;
+const MODULE = atom("isthmus_failing");
+const TAG = atom("a_listed_atom_with_a_long_name");
+const FAILING = ["refuse", "look_up", "toss"];
+/** The bridge reports five failures of a route each second. */
+const REPORT_MS = 200;
+/** Depths and numbers of elements, on both sides of what the bridge reports whole. */
+const SIZES = [
+  [1, 15_000],
+  [3, 12_000],
+  [7, 8000],
+  [14, 5000],
+  [26, 1500],
+  [26, 3100],
+  [26, 6200],
+  [26, 15_000],
+  [980, 8500],
+];
+
+const inMap = (inner) => new Map([[1, inner]]);
+const empties = (count) => times(count, () => []);
+const SHAPES = {
+  "a list in maps": (depth, count) => nested(depth, empties(count), inMap),
+  "a list in tagged tuples": (depth, count) => nested(depth, empties(count), (inner) => tuple(TAG, inner)),
+  "a list behind long keys": (depth, count) =>
+    nested(depth, empties(count), (inner) => new Map([["k".repeat(30), inner]])),
+  "a binary in maps": (depth, count) => nested(depth, Buffer.alloc(count, 129), inMap),
+};
+
+const improper = (...elements) => new ImproperList(elements, 0);
+const REFUSE = [MODULE, atom("refuse")];
+/** Each function sends one request with this argument. */
+const MALFORMED = {
+  "a call with an improper request": (term, { erpc }) => erpc("call", improper(1, ...REFUSE, [term])),
+  "a call with improper arguments": (term, { erpc }) => erpc("call", [1, ...REFUSE, improper(term)]),
+  "a cast with an improper request": (term, { erpc }) => erpc("cast", improper(...REFUSE, [term])),
+  "a cast with improper arguments": (term, { erpc }) => erpc("cast", [...REFUSE, improper(term)]),
+  "a call with too many parts": (term, { erpc }) => erpc("call", [1, ...REFUSE, [term], term]),
+  "a call to rex with improper arguments": (term, { rex, pid }) => rex(pid, "call", improper(term)),
+  "a cast to rex with improper arguments": (term, { rex }) => rex(atom("$gen_cast"), "cast", improper(term)),
+};
+
+function startLogging(command) {
+  const flags = `-name ${command}1@${HOST} -setcookie cookie_${command} -start_epmd false -pa ${folder} +sbwt none`;
+  const loopback = "-kernel inet_dist_use_interface loopback";
+  const args =
+    command === "erl"
+      ? `${flags} ${loopback} -noshell -s isthmus_failing`.split(" ")
+      : ["--erl", `${flags} ${loopback}`, "--no-halt", "-e", ":isthmus_failing.start()"];
+  return start(0, "END OF LOG", command, args);
+}
+
+/** Starts a bridge to this cluster, and an untrusted node that can also send what no library would. */
+async function startCaller(to) {
+  const partner = { ...cluster("partner", to, []), untrusted: true, atoms: [TAG.text] };
+  const routes = [...FAILING, "mark"].map((name) => ({
+    from: "partner",
+    to,
+    function: `${MODULE.text}:${name}/${name === "mark" ? 0 : 1}`,
+    node: `${to}1@${HOST}`,
+    operations: ["call", "cast"],
+  }));
+  const clusters = { partner, [to]: cluster(to, to) };
+  await bridge(to, { boundary: "strict", clusters, routes }, options.checkout?.[0]);
+
+  const access = { cookie: partner.cookie, listen: false, epmd: false, resolver: epmdResolver(partner.epmd) };
+  const node = await startNode({ name: `partner1@${HOST}`, ...access });
+  const sender = node.spawn({ onMessage: () => undefined });
+  const { pid } = sender;
+  let requests = 0;
+
+  return {
+    pid,
+    call: (name, ...args) =>
+      node.processes.erpc.call(partner.node, MODULE.text, name, args, { timeoutMs: 120_000 }),
+    rex: (from, verb, args) =>
+      sender.send({ name: "rex", node: partner.node }, tuple(from, tuple(atom(verb), ...REFUSE, args, pid))),
+    erpc(verb, args) {
+      const ref = new Reference(pid.node, pid.creation, [++requests, 1, 1]);
+      const called = {
+        module: atom("erpc"),
+        function: atom(`execute_${verb}`),
+        arity: verb === "call" ? 4 : 3,
+      };
+      const [none, body] = [[], args].map((term) => new TermBody().of(term));
+      node.connection(atom(partner.node)).signals.spawnRequest(ref, pid, pid, called, none, body);
+    },
+  };
+}
+
+/** @returns the bytes for each shape, and then for each malformed request */
+async function measure(command) {
+  const node = await startLogging(command);
+  const caller = await startCaller(command);
+  const loggedBy = async (request) => {
+    const before = node.printedBytes();
+    await request();
+    await Promise.all([node.ask(""), caller.call("mark"), sleep(REPORT_MS / FAILING.length)]);
+    return node.printedBytes() - before;
+  };
+
+  const column = [];
+  for (const build of Object.values(SHAPES)) {
+    const logged = [];
+    for (const size of SIZES)
+      for (const name of FAILING)
+        logged.push(await loggedBy(() => caller.call(name, build(...size)).catch(() => undefined)));
+    column.push(Math.max(...logged));
+  }
+
+  // A bridge that reported nothing would keep the bound too.
+  const markBytes = await loggedBy(() => undefined);
+  if (Math.min(...column) < 2 * markBytes) throw new Error(`The ${command} node has logged no report.`);
+
+  for (const send of Object.values(MALFORMED))
+    column.push(await loggedBy(() => send(SHAPES["a list in maps"](100, 14_000), caller)));
+  return column.map((bytes) => Math.max(0, bytes - markBytes));
+}
+
+need("elixir");
+execFileSync("erlc", ["-o", folder, fileURLToPath(new URL("isthmus_failing.erl", import.meta.url))]);
+const columns = [await measure("erl"), await measure("elixir")];
+
+const titles = [...Object.keys(SHAPES).map((shape) => `a failure with ${shape}`), ...Object.keys(MALFORMED)];
+const rows = titles.map((title, i) => [
+  title,
+  ...columns.map((column) => String(Math.round(column[i] / 1000))),
+]);
+console.log(`\n${table(["request", "Erlang's log, kB", "Elixir's log, kB"], rows)}`);
+if (Math.max(...columns.flat()) > MAX_BYTES) process.exitCode = 1;
