@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { type Clock, isIsthmusError, systemClock } from "@isthmus/wire";
-import { dialWithin, limitAdvice } from "@isthmus/wire/internal";
+import { limitAdvice } from "@isthmus/wire/internal";
+import { connectToHost } from "./connect-to-host.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
-import { connectToHost } from "./host-lookup.ts";
 import { checkInteger, type EpmdNodeInfo } from "./names.ts";
 import type { EpmdNames } from "./replies.ts";
 import { namesFormat, port2Format, type ReplyFormat, ReplyReader } from "./reply-reader.ts";
@@ -61,22 +61,17 @@ export async function exchange<T>(
 
   const reader = new ReplyReader(format, options.maxReplyBytes);
   return await new Promise<Exchanged<T>>((resolve, reject) => {
-    const socket = connectToHost({
-      ...dialWithin(timeoutMs),
-      host,
-      port,
-      noDelay: true,
-      ...(options.family === undefined ? {} : { family: options.family }),
-    });
-    let connected = false;
+    const dialing = new AbortController();
+    let socket: Socket | undefined;
     const settle = (): void => {
       timer.cancel();
       signal?.removeEventListener("abort", onAbort);
-      socket.off("connect", onConnect).off("data", onData).off("end", onEnd).off("error", onError);
+      socket?.off("data", onData).off("end", onEnd).off("error", onError);
     };
     const fail = (error: unknown): void => {
       settle();
-      discard(socket);
+      if (socket === undefined) dialing.abort();
+      else discard(socket);
       reject(error);
     };
     /** Completes the exchange when `read` returns the reply or throws. */
@@ -86,22 +81,24 @@ export async function exchange<T>(
         if (complete === undefined) return;
         if (reader.trailing > 0) throw trailingBytes(where, reader.trailing, context);
         settle();
-        resolve({ reply: complete.reply, socket });
+        resolve({ reply: complete.reply, socket: socket as Socket });
       } catch (error) {
         fail(error);
       }
     };
     const onAbort = (): void => fail(aborted());
-    const onConnect = (): void => {
-      connected = true;
-      socket.write(request);
+    const onConnect = (connected: Socket): void => {
+      socket = connected;
+      if (dialing.signal.aborted) discard(socket);
+      else socket.on("data", onData).on("end", onEnd).on("error", onError).write(request);
     };
     const onData = (chunk: Buffer): void => advance(() => reader.push(chunk));
     const onEnd = (): void => advance(() => reader.end());
-    const onError = (error: Error): void => fail(networkError(error, where, connected, context));
+    const onError = (error: Error): void => fail(networkError(error, where, socket !== undefined, context));
     const timer = clock.after(timeoutMs, () => fail(timedOut(where, timeoutMs, context)));
     signal?.addEventListener("abort", onAbort, { once: true });
-    socket.on("connect", onConnect).on("data", onData).on("end", onEnd).on("error", onError);
+    const target = { host, port, family: options.family, timeoutMs, signal: dialing.signal };
+    connectToHost(target).then(onConnect, onError);
   });
 }
 

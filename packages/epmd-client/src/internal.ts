@@ -2,8 +2,10 @@
  * Exports for the other Isthmus packages only. They may change in any release.
  * @module @isthmus/epmd-client/internal
  */
+
+export { connectToHost } from "./connect-to-host.ts";
 export { isDomainName, readSearchList, type SearchList, searchNames } from "./domain-name.ts";
 export { EPMD_ERRORS } from "./errors.ts";
 export { ownLongHost } from "./host-files.ts";
-export { connectToHost, lookupHost, lookupUntil } from "./host-lookup.ts";
+export { addressesOf, lookupHost, lookupUntil } from "./host-lookup.ts";
 export { EPMD_LOG } from "./log-messages.ts";

@@ -2,7 +2,7 @@ import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { connectToHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import { detached, dialWithin, isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
+import { detached, isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 
 /** Address for an outgoing connection. */
@@ -16,43 +16,29 @@ export interface DialTarget {
 }
 
 /** Opens a TCP connection. @throws IsthmusError `NO_CONNECTION` with the system's error as cause */
-export function openSocket(target: DialTarget): Promise<Socket> {
+export async function openSocket(target: DialTarget): Promise<Socket> {
   const { host, port, node, timeoutMs, signal } = target;
-  return new Promise((resolve, reject) => {
-    const socket = connectToHost({ ...dialWithin(timeoutMs), host, port, noDelay: true, keepAlive: true });
-    const settle = (error: unknown): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", onAbort);
-      socket.removeListener("connect", onReady);
-      socket.removeListener("error", onError);
-      if (error === undefined) {
-        resolve(socket);
-        return;
-      }
-      // Ignore further errors from this socket.
-      socket.on("error", () => undefined);
-      socket.destroy();
-      reject(
-        isIsthmusError(error)
-          ? error
-          : coreError(
-              "NO_CONNECTION",
-              `${node} cannot be reached at ${host}:${port}. ${limitAdvice(error) ?? "Check that the node is running, and that the port is open."}`,
-              { cause: error, context: { node, host, port } },
-            ),
-      );
-    };
-    const onReady = (): void => settle(undefined);
-    const onError = (error: Error): void => settle(error);
-    const onAbort = (): void => settle(signal.reason ?? new Error("aborted"));
-    const timer = setTimeout(() => settle(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
-    if (signal.aborted) onAbort();
-    else {
-      signal.addEventListener("abort", onAbort);
-      socket.once("connect", onReady);
-      socket.once("error", onError);
-    }
-  });
+  const dialing = new AbortController();
+  const onAbort = (): void => dialing.abort(signal.reason);
+  const timer = setTimeout(() => dialing.abort(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
+  signal.addEventListener("abort", onAbort);
+  if (signal.aborted) onAbort();
+
+  try {
+    return await connectToHost({ host, port, keepAlive: true, timeoutMs, signal: dialing.signal });
+  } catch (error) {
+    const cause: unknown = dialing.signal.aborted ? dialing.signal.reason : error;
+    if (isIsthmusError(cause)) throw cause;
+
+    throw coreError(
+      "NO_CONNECTION",
+      `${node} cannot be reached at ${host}:${port}. ${limitAdvice(cause) ?? "Check that the node is running, and that the port is open."}`,
+      { cause, context: { node, host, port } },
+    );
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", onAbort);
+  }
 }
 
 /** Where to listen. */

@@ -1,5 +1,5 @@
 import { on, once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -11,9 +11,9 @@ import {
   type TlsSide,
 } from "@isthmus/dist-handshake";
 import { register } from "@isthmus/epmd-client";
+import { connectToHost } from "@isthmus/epmd-client/internal";
 import type { Term } from "@isthmus/etf";
 import { parseNodeName } from "@isthmus/wire";
-import { dialWithin, nameCauses } from "@isthmus/wire/internal";
 import { type Identity, initiate, type Local } from "./handshake.ts";
 import { expectSame, NotAsked, Peer, pidIn, same } from "./peer.ts";
 import { HEADER_FLAGS } from "./signals.ts";
@@ -72,16 +72,10 @@ export function homeFor(node: string, { localAddress = "", remoteAddress = "" }:
 
 /** @throws Deviation if nothing listens on the port, or an IsthmusError if TLS fails */
 export async function openSocket({ node, host, port, tls, timeoutMs }: Access): Promise<Socket> {
-  const socket = connect({ ...dialWithin(timeoutMs), host, port, noDelay: true }).once("error", nameCauses);
-  try {
-    await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
-  } catch (error) {
-    socket.destroy();
-    const { name, code } = error as NodeJS.ErrnoException;
-    throw new Deviation(
-      `Could not connect to ${host}:${port}: ${name === "AbortError" ? "no answer" : code}.`,
-    );
-  }
+  const signal = AbortSignal.timeout(timeoutMs);
+  const socket = await connectToHost({ host, port, timeoutMs, signal }).catch(({ code }) => {
+    throw new Deviation(`Could not connect to ${host}:${port}: ${signal.aborted ? "no answer" : code}.`);
+  });
   return tls === undefined ? socket : connectTls(socket, tls, node, { timeoutMs });
 }
 
