@@ -1,5 +1,6 @@
-// Measures what ordinary traffic suffers when a line or a receiver cannot keep up, with plain distribution
-// and through any number of built checkouts. It needs root and iproute2. `overload/workloads.mjs` has the rows.
+// Measures what ordinary traffic suffers when a line, a receiver or a bridge cannot keep up, with plain
+// distribution and through any number of built checkouts. It needs root and iproute2.
+// `overload/workloads.mjs` has the rows.
 //
 //   node bench/overload.mjs [--column plain] [--column TITLE=DIR]... [--only outage,both] [--rounds 3]
 //   node bench/overload.mjs --results FILE ...            appends each result, and skips those that it has
@@ -80,7 +81,8 @@ function measure(folder, row, { title, checkout }) {
 function render() {
   const lines = rows.flatMap((row) => {
     const { title, sites, mbit } = WORKLOADS[row];
-    const workload = `${title} (${sites === 2 ? "two sites" : "one bridge"}, ${mbit} Mbit/s)`;
+    const rate = mbit === undefined ? "loopback" : `${mbit} Mbit/s`;
+    const workload = `${title} (${sites === 2 ? "two sites" : "one bridge"}, ${rate})`;
     return columns
       .filter((column) => resultsOf(row, column).length > 0)
       .map((column, i) => [i === 0 ? workload : "", column.title, ...cellsOf(resultsOf(row, column))]);

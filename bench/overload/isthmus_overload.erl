@@ -11,7 +11,7 @@
 %% The default timeout of gen_server:call/2.
 -define(TIMEOUT_MS, 5000).
 
--type kind() :: cast | broadcast | upload | answer | result.
+-type kind() :: cast | broadcast | upload | rows | answer | result.
 -type server() :: {atom(), node()}.
 
 -spec start() -> pid().
@@ -122,6 +122,7 @@ call(Kind, {_, Node} = Server, Data, Timeout) ->
     try
         case Kind of
             upload -> gen_server:call(Server, {store, Data}, Timeout);
+            rows -> gen_server:call(Server, {store, rows(Data)}, Timeout);
             answer -> gen_server:call(Server, {fetch, byte_size(Data)}, Timeout);
             result -> erpc:call(Node, ?MODULE, data, [byte_size(Data)], Timeout)
         end,
@@ -129,6 +130,11 @@ call(Kind, {_, Node} = Server, Data, Timeout) ->
     catch
         _:_ -> false
     end.
+
+%% Unlike one binary, many small terms take the bridge several steps to copy.
+-spec rows(binary()) -> [map()].
+rows(Data) ->
+    [#{id => Id, name => Name} || <<Id:30/unit:8, Name:20/binary>> <= Data].
 
 -spec count(atom()) -> integer().
 count(Key) ->

@@ -69,3 +69,9 @@ export async function startLine() {
   line.setUp(true);
   return line;
 }
+
+/** One host in place of both, so that no line limits the rate. */
+export async function startLoopback() {
+  const host = { ...(await startNamespace()), address: "127.0.0.1" };
+  return { north: host, south: host, setRate: () => undefined };
+}

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { hasExited, startLine, stopAll } from "./line.mjs";
+import { hasExited, startLine, startLoopback, stopAll } from "./line.mjs";
 import { WORKLOADS } from "./workloads.mjs";
 
 /** How long the bystanders start new calls. */
@@ -20,13 +20,13 @@ const ERL_FLAGS =
   "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -noshell -start_epmd false -connect_all false";
 
 const [folder, id, column] = process.argv.slice(2);
-const { sites, mbit, load, calls, receivers = 1, outageMs, pauseMs, isBothWays } = WORKLOADS[id];
+const { sites, mbit, load, calls, receivers = 1, outageMs, pauseMs, pauseAtMs, isBothWays } = WORKLOADS[id];
 const isPlain = column === "plain";
 const env = { PATH: process.env.PATH, HOME: folder };
 const secret = randomBytes(16).toString("hex");
 
-const line = await startLine();
-for (const host of [line.north, line.south]) {
+const line = await (mbit === undefined ? startLoopback() : startLine());
+for (const host of new Set([line.north, line.south])) {
   host.start("epmd", [], env);
   host.run("timeout 10 sh -c 'until epmd -names; do sleep 0.05; done' 2>&1");
 }
@@ -86,7 +86,7 @@ async function disturb() {
     line.setUp(true);
   }
   if (pauseMs !== undefined) {
-    await sleep(CALLING_MS / 2);
+    await sleep(pauseAtMs ?? CALLING_MS / 2);
     billing[0].child.kill("SIGSTOP");
     await sleep(pauseMs);
     billing[0].child.kill("SIGCONT");

@@ -1,12 +1,13 @@
 // The rows of bench/overload.mjs. The load always starts on shop1, and the bystanders run on shop1 and shop2.
 //
 //   sites       1 if one bridge stands beside the shop, and 2 if the line carries a trunk
-//   mbit        the line's rate in each direction
+//   mbit        the line's rate in each direction. Without it, all run on one host, and the bridge is the bottleneck
 //   load        `count` messages for each receiver, spread over `ms`, from one process or each from its own
 //   calls       what the bystanders do, if they do not make small calls to another server on billing1
 //   receivers   the number of nodes in billing
 //   outageMs    how long the line is down when the load starts
 //   pauseMs     how long billing1 is frozen in the middle of the load
+//   pauseAtMs   when that happens, if not in the middle
 //   isBothWays  whether billing1 sends the same load to shop1
 export const WORKLOADS = {
   outage: {
@@ -112,5 +113,26 @@ export const WORKLOADS = {
     mbit: 20,
     load: { kind: "cast", bytes: 60_000, count: 1000 },
     receivers: 10,
+  },
+  "loopback-flood": {
+    title: "1,500,000 casts of 100 B, beside calls with 1 MB of rows",
+    sites: 1,
+    load: { kind: "cast", bytes: 100, count: 1_500_000 },
+    calls: { kind: "rows", bytes: 1_000_000, gapMs: 500 },
+  },
+  "loopback-pause": {
+    title: "1,500,000 casts of 100 B to a node that pauses for 0.4 s, beside calls with 1 MB of rows",
+    sites: 1,
+    load: { kind: "cast", bytes: 100, count: 1_500_000 },
+    calls: { kind: "rows", bytes: 1_000_000, gapMs: 500 },
+    pauseMs: 400,
+    pauseAtMs: 700,
+  },
+  "loopback-stream": {
+    title: "1,000,000 casts of 100 B to a node that pauses for 0.4 s",
+    sites: 1,
+    load: { kind: "cast", bytes: 100, count: 1_000_000 },
+    pauseMs: 400,
+    pauseAtMs: 700,
   },
 };

@@ -1,8 +1,8 @@
 import type { Clock } from "@isthmus/wire";
 
 /**
- * The longest time that signals wait for a mirror to start or stop, or for a node to reconnect. After that,
- * the signals are forwarded anyway.
+ * The longest time that signals wait for a mirror to start, or for a node to reconnect. After that, they are
+ * forwarded anyway. It allows for one lost SYN, and leaves a call most of its default timeout of 5 s.
  */
 export const SETTLE_MS = 2000;
 

@@ -9,7 +9,10 @@ import { stateOf } from "../state-of.ts";
 import { atMost, SETTLE_MS } from "./at-most.ts";
 import type { Confirmation, Sender, Wait } from "./task.ts";
 
-/** How often a task that waits for a confirmation checks that the node is still reading. */
+/**
+ * How often a task that waits for a confirmation checks that the node is still reading. `FlowControl` has a
+ * new measurement no sooner.
+ */
 const CHECK_MS = 50;
 
 /**

@@ -18,10 +18,14 @@ import { Accounts, type Payer, payerOf } from "./payer.ts";
 import type { Wait } from "./task.ts";
 import { SIGNAL_BYTES, THRESHOLDS } from "./thresholds.ts";
 
+/** More than one, so that a few heavy processes leave a share for a light one with messages of their size. */
 const SHARES_PER_SIZE_CLASS = 4;
-/** However many senders there are, they fill the backlog only this far, not counting its largest message. */
+/**
+ * However many senders there are, they fill the backlog only this far, not counting its largest message. The
+ * rest is for signals that take no share, because a full backlog closes the connection.
+ */
 const FULL_BYTES = MAX_BACKLOG_BYTES / 4;
-/** The measuring stops after this many ticks without a backlog. */
+/** The measuring stops after this many ticks without a backlog, which outlasts a node's window twice. */
 const IDLE_TICKS = 20;
 
 interface Waiter {

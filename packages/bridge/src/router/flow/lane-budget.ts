@@ -21,12 +21,13 @@ import { THRESHOLDS } from "./thresholds.ts";
 
 /**
  * A process may hold up to five times the remaining free space, and a size class six times. A process with
- * little waiting may add to its size class until that holds twelve times the free space.
+ * little waiting may add to its size class until that holds twelve times the free space. So one process can
+ * use most of the budget, and is still refused before its neighbors, of which the light ones come last.
  */
 const TIMES_FREE = { process: 5, sizeClass: 6, light: 12 };
-/** The part of the budget that is kept for size classes with almost nothing waiting. */
+/** The part of the budget that is kept for size classes with almost nothing waiting, such as small calls. */
 const RESERVE = 1 / 16;
-/** What a lane is charged besides its signals. */
+/** What a lane is charged besides its signals, so that a flood from many processes pays for their objects. */
 const LANE_BYTES = 1500;
 /**
  * A flood keeps half of the budget in use. A receiver that has been fast gets this much extra room, so that

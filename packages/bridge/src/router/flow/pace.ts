@@ -2,12 +2,13 @@ import type { Connection } from "@isthmus/core";
 import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
 import { MINIMUM_RATE, THRESHOLDS } from "./thresholds.ts";
 
+/** Short enough to measure a node's window ten times, and long enough for the timer to cost little. */
 export const TICK_MS = 10;
 /**
  * How many slow windows in a row are allowed after a fast one. A long line stutters when it loses a packet.
  */
 const SITE_SLOW_WINDOWS = 3;
-/** With this decay in each tick, `#recentBytes` holds the bytes of about ten ticks. */
+/** With this decay in each tick, `#recentBytes` holds the bytes of about ten ticks, or one window of a node. */
 const DECAY = 0.9;
 
 /**
@@ -43,6 +44,7 @@ export class Pace {
     // backlog small unless it has been measured as fast.
     if (this.#isSite && (this.isSlow || !this.hasBeenFast)) return THRESHOLDS.shareBytes;
 
+    // The upper bound keeps one round well within the part of the backlog that senders may fill.
     const recent = this.#recentBytes + this.#connection.sent - this.#sentAtLastTick;
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
   }
