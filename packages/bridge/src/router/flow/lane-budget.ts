@@ -206,13 +206,21 @@ export class LaneBudget {
     return direction.queues.find(source.peer, target.peer)?.isStalled !== true;
   }
 
-  /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
+  /**
+   * Queueing is faster than forwarding, so a sender that saturates the bridge would never leave its lane. It is
+   * therefore also slowed down once its receiver has caught up.
+   */
   #mustPause(signal: LaneSignal): boolean {
+    return (!this.#scheduler.isBehind || this.#holdsTooMuch(signal)) && this.#mayPause(signal);
+  }
+
+  /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
+  #holdsTooMuch(signal: LaneSignal): boolean {
     const { laneBytes } = THRESHOLDS;
     // The margin of a quarter does not apply to the shared memory. Otherwise, a few slow receivers that fill
     // that memory would pause the senders in every cluster.
     const spare = Math.min(this.#freeInBudgets(signal, laneBytes) - laneBytes / 4, queueMemory.freeBytes);
-    return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
+    return this.#heldBytes.of(signal.source) > 2 * spare;
   }
 
   /**
@@ -232,7 +240,7 @@ export class LaneBudget {
     source.pause();
 
     this.#timer ??= this.#clock.after(TICK_MS, this.#reviewPauses);
-    this.logPause(signal);
+    if (this.#holdsTooMuch(signal)) this.logPause(signal);
   }
 
   /** Names the node that has been paused for this receiver. */
