@@ -59,8 +59,11 @@ function elementsOf(reply: unknown): readonly unknown[] {
   // This array has lost its Elixir type, for example by going through JSON. It may have been a tuple, so treat it as a
   // tuple.
   if (origin === undefined) return reply.length > 1 ? reply : [];
-  const isTagged = origin instanceof Tuple && (origin.elements[0] ?? reply[0]) instanceof Atom;
-  return isTagged ? reply : [];
+  if (!(origin instanceof Tuple)) return [];
+
+  // The result of `tuple()` has no types of its own, and a typed stub has to write its tag as a string.
+  const [tag] = origin.elements;
+  return tag === undefined || tag instanceof Atom ? reply : [];
 }
 
 function errorReply(reply: unknown, reason: unknown): Error {

@@ -88,11 +88,14 @@ const KNOWN: Readonly<Record<string, Pair>> = {
   "elixir.struct": ["{ [name: string]: unknown }", "object"],
 };
 
+/** Matches an argument type that may allow atoms. A declared name counts, because we cannot look into it. */
+const MAY_BE_ATOM = /(^|\| )(Atom|unknown|\w+Input\d*\b)/;
+
 /** Types that are nested more deeply than this become `unknown`. */
 const MAX_DEPTH = 100;
 
 /** The names that the generated file may import. */
-const IMPORTS = "Atom AtomOf Float KeywordOf OkOf Pid Port Reference StructOf Term TupleOf".split(" ");
+const IMPORTS = "Atom AtomOf Float KeywordOf OkOf Pid Port Reference Sent StructOf Term TupleOf".split(" ");
 const GLOBALS = "Date Map Modules Opaque ReadonlyMap ReadonlySet Set Uint8Array".split(" ");
 const RESERVED = new Set(
   "arguments await break case catch class const continue debugger default delete do else enum eval export extends false finally for function if implements import in instanceof interface let new null package private protected public return static super switch this throw true try typeof var void while with yield".split(
@@ -313,17 +316,37 @@ ${body}`;
       const optional = kind === atom("map_field_assoc") ? "?" : "";
       named.push(`${readonly}${property(moduleText(String(name)))}${optional}: ${type}`);
     }
-    if (others.length === 0) return `{ ${named.join("; ")} }`;
+    const sent = (how: string, type: string): string => (scope.input ? `Sent<"${how}", ${type}>` : type);
+    if (others.length === 0) return sent("atom keys", `{ ${named.join("; ")} }`);
     // TypeScript requires the index signature to fit the named properties too, so its type is `unknown`.
-    if (named.length > 0) return `{ ${named.join("; ")}; ${readonly}[name: string]: unknown }`;
+    if (named.length > 0)
+      return sent("mixed keys", `{ ${named.join("; ")}; ${readonly}[name: string]: unknown }`);
+
     const values = [...new Set(others.map(([, value]) => value))].join(" | ");
-    const record = `{ ${readonly}[name: string]: ${values} }`;
-    if (!scope.input)
+    if (!scope.input) {
+      const record = `{ [name: string]: ${values} }`;
       return others.every(([key]) => this.#isName(key, scope)) ? record : `Map<Term, ${values}> | ${record}`;
+    }
+
     // The client sends an object's property names as atoms, so keys of any other type need a Map.
     const keys = [...new Set(others.map(([key]) => this.#type(key, scope)))].join(" | ");
-    const atoms = others.every(([key]) => partsOf(key)[2] === atom("atom"));
-    return `${atoms ? `${record} | ` : ""}ReadonlyMap<${keys}, ${values}>`;
+    const properties = this.#atomKeys(
+      others.map(([key]) => key),
+      scope,
+    ).map((key) => `readonly ${key}: ${values}`);
+    const map = `ReadonlyMap<${keys}, ${values}>`;
+    return properties.length === 0 ? map : `${sent("atom keys", `{ ${properties.join("; ")} }`)} | ${map}`;
+  }
+
+  /** The atoms among a map's key types, as optional properties, or as an index signature if any atom may fit. */
+  #atomKeys(keys: readonly Term[], scope: Scope): string[] {
+    const names = new Set<string>();
+    for (const [member, inner] of keys.flatMap((key) => this.#members(key, scope))) {
+      const [tag, , name] = partsOf(member);
+      if (tag === atom("atom")) names.add(`${property(moduleText(String(name)))}?`);
+      else if (MAY_BE_ATOM.test(this.#type(member, inner))) return ["[name: string]"];
+    }
+    return [...names];
   }
 
   /** Whether map keys of this type always arrive as the property names of a plain object. */
@@ -374,7 +397,10 @@ ${body}`;
     // Accept the result type as an argument too. The client remembers the Erlang types inside a received map or tuple,
     // so callers can pass it back unchanged.
     const isObject = /^(map|tuple)$/.test(String(partsOf(type.body)[2]));
-    const returned = input && isObject ? `${this.#declared(key, type, { ...scope, input: false })} | ` : "";
+    const returned =
+      input && isObject
+        ? `Sent<"received", ${this.#declared(key, type, { ...scope, input: false })}> | `
+        : "";
     this.#depth--;
     this.#declarations.push(`\nexport type ${own} = ${returned}${text};\n`);
     return own;
