@@ -66,14 +66,6 @@ spec:
       {{ $key }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      {{- if not $values.topologySpreadConstraints }}
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "isthmus.selector" . | nindent 14 }}
-      {{- end }}
       containers:
         - name: isthmus
           image: {{ include "isthmus.image" . | quote }}

@@ -8,8 +8,4 @@ spec:
     spec:
       serviceAccountName: isthmus
       automountServiceAccountToken: true
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: { matchLabels: { app.kubernetes.io/name: isthmus } }
+      # Kubernetes spreads pods over zones and hosts, but only if they have no topologySpreadConstraints.
