@@ -15,7 +15,9 @@ clusters:
 routes:
   - from: shop
     to: billing
-    function: Billing.Api.charge/1
+    function:
+      - Billing.Api.charge/1
+      - Billing.Api.limit/0
     structs: [Shop.Order]
     nodes: "billing@*"
     ready: Billing.Ready

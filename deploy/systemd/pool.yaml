@@ -1,25 +1,24 @@
-# All bridges use this file. isthmus@.service sets INSTANCE and HOSTNAME, which make their node names unique.
-boundary: strict
-pool: {}
-admin: { listen: { port: "${INSTANCE}" } }
+boundary: strict # only what this file lists enters a cluster
+pool: {} # callers find the bridges through Isthmus.Pool
+admin: { listen: { port: "${INSTANCE:-4390}" } } # for isthmus status, health checks and metrics
+shutdown: { drain_seconds: 15 } # a stopping bridge waits this long for calls in flight
 clusters:
   shop:
-    # The bridge opens every connection, so it needs no open port, and this host does not have to resolve.
-    node: "to_billing_${INSTANCE}@${HOSTNAME}.internal"
-    listen: { host: 127.0.0.1 }
-    epmd: { register: false }
     cookie: { file: shop.cookie }
-    discovery: { hosts: [shop@10.0.0.11, shop@10.0.0.12] }
+    discovery:
+      strategy: dns-poll
+      config: { query: "${SHOP_HOSTS}", node_basename: shop }
   billing:
-    node: "to_shop_${INSTANCE}@${HOSTNAME}.internal"
-    listen: { host: 127.0.0.1 }
-    epmd: { register: false }
     cookie: { file: billing.cookie }
-    discovery: { hosts: [billing@10.0.0.13, billing@10.0.0.14] }
+    discovery:
+      strategy: dns-poll
+      config: { query: "${BILLING_HOSTS}", node_basename: billing }
 routes:
   - from: shop
     to: billing
-    function: Billing.Api.charge/1
+    function:
+      - Billing.Api.charge/1
+      - Billing.Api.limit/0
     structs: [Shop.Order]
     nodes: "billing@*"
     ready: Billing.Ready

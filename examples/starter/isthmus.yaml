@@ -1,19 +1,24 @@
 boundary: strict # only what this file lists enters a cluster
-pool: {} # callers find the bridge through Isthmus.Pool
-admin: {} # for isthmus status, health checks and metrics
+pool: {} # callers find the bridges through Isthmus.Pool
+admin: { listen: { port: "${INSTANCE:-4390}" } } # for isthmus status, health checks and metrics
+shutdown: { drain_seconds: 15 } # a stopping bridge waits this long for calls in flight
 clusters:
   shop:
-    node: to_billing@127.0.0.1 # the bridge's own node name in the shop
-    cookie: ${SHOP_COOKIE}
-    discovery: { hosts: [shop@127.0.0.1] } # the nodes that the bridge connects to
+    cookie: { file: shop.cookie }
+    discovery:
+      strategy: dns-poll
+      config: { query: "${SHOP_HOSTS}", node_basename: shop }
   billing:
-    node: to_shop@127.0.0.1
-    cookie: ${BILLING_COOKIE}
-    discovery: { hosts: [billing@127.0.0.1] }
+    cookie: { file: billing.cookie }
+    discovery:
+      strategy: dns-poll
+      config: { query: "${BILLING_HOSTS}", node_basename: billing }
 routes:
   - from: shop
     to: billing
-    function: Billing.Api.charge/1
+    function:
+      - Billing.Api.charge/1
+      - Billing.Api.limit/0
     structs: [Shop.Order]
     nodes: "billing@*"
     ready: Billing.Ready

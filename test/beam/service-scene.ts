@@ -11,19 +11,20 @@ import { buildReleasedCommand } from "../support/released-command.ts";
 import { root } from "./tools.ts";
 
 const SOURCES = ["beam/src/isthmus_pool.erl", "beam/src/isthmus_drain.erl", "test/beam/service_probe.erl"];
+const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"];
 
 export type Release = "today" | "0.7.0";
 
 /** Nodes with the helpers and `service_probe`, and bridges of two releases. All of them end with the test. */
 export class ServiceScene {
   readonly files = new BridgeCommands();
-  readonly #journal = this.files.write("journal", "");
-  readonly #epmdPort: number;
+  readonly journal = this.files.write("journal", "");
+  readonly epmdPort: number;
   readonly #otp: OtpRelease;
   #released: Promise<string> | undefined;
 
   private constructor(epmdPort: number, otp: OtpRelease) {
-    this.#epmdPort = epmdPort;
+    this.epmdPort = epmdPort;
     this.#otp = otp;
   }
 
@@ -38,19 +39,22 @@ export class ServiceScene {
     return scene;
   }
 
-  /** Starts a node of the cluster that its name begins with. The shop has the Elixir helper too. */
-  async node(name: string, { hidden = false } = {}): Promise<Beam> {
+  /** Starts a node of the cluster that its name begins with. */
+  async node(name: string, { hidden = false, hasElixir = name.startsWith("shop") } = {}): Promise<Beam> {
     const options = {
       name: `${name}@127.0.0.1`,
       cookie: `cookie_of_${name.slice(0, -1)}`,
-      epmdPort: this.#epmdPort,
+      epmdPort: this.epmdPort,
       otp: this.#otp,
       hidden,
       args: ["-pa", this.files.folder],
-      env: { JOURNAL: this.#journal },
+      env: { JOURNAL: this.journal },
     };
-    const node = name.startsWith("shop")
-      ? await startElixirBeam(options, [join(root, "beam/lib/isthmus/pool.ex")])
+    const node = hasElixir
+      ? await startElixirBeam(
+          options,
+          ELIXIR_SOURCES.map((path) => join(root, path)),
+        )
       : await startBeam(options);
     onTestFinished(() => node.stop());
     return node;
@@ -62,7 +66,7 @@ export class ServiceScene {
       node: `\${BRIDGE}_${id}@127.0.0.1`,
       cookie: `cookie_of_${id}`,
       listen: { host: "127.0.0.1" },
-      epmd: { port: this.#epmdPort, register: false },
+      epmd: { port: this.epmdPort, register: false },
       discovery: { hosts: Array.from({ length: count }, (_, i) => `${id}${i + 1}@127.0.0.1`) },
     };
   }
@@ -83,7 +87,7 @@ export class ServiceScene {
 
   /** The ids of the calls that have run. */
   ran(): Set<string> {
-    return new Set(readFileSync(this.#journal, "utf8").split("\n"));
+    return new Set(readFileSync(this.journal, "utf8").split("\n"));
   }
 }
 

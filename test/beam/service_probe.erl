@@ -1,7 +1,7 @@
-%% Both ends of the calls in not-started.test.ts and drain.test.ts.
+%% Both ends of the calls in the tests that use service-scene.ts.
 -module(service_probe).
 -export([plain/2, rated/2, small/2, capped/2, far/2]).
--export([start_calls/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
+-export([start_calls/1, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
 
 %% These differ only in their routes.
 plain(Id, Deed) -> run(Id, Deed).
@@ -19,6 +19,7 @@ act({echo, Value}) -> Value;
 act({sleep, Ms}) -> timer:sleep(Ms);
 act({raise, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack);
 act({signal, Reason}) -> exit(self(), Reason);
+act({work, Ms, Value}) -> timer:sleep(Ms), 'Elixir.Billing.Payments':limit(), Value;
 act(hold) -> register(held, self()), receive release -> released end.
 
 %% Half of these fail in a way that resembles a refusal.
@@ -32,8 +33,21 @@ deeds(Function) ->
      {signal, system_limit}].
 
 start_calls(Seed) ->
-    Start = fun(N) -> spawn(fun() -> rand:seed(exsss, {Seed, N, 0}), calls([]) end) end,
-    put(callers, lists:map(Start, lists:seq(1, 8))),
+    Next = fun() ->
+        Function = pick([plain, rated, small, capped, far]),
+        {Function, pick(deeds(Function)), 200}
+    end,
+    start_callers(Seed, lists:duplicate(8, Next)).
+
+%% Quick, long and large calls that need the starter's server. The long ones are few, so that a large one is often a node's last.
+start_load(LongestMs) ->
+    Large = binary:copy(<<"x">>, 20000000),
+    Work = fun(Ms, Value) -> fun() -> {plain, {work, pick([0, rand:uniform(Ms), Ms]), Value}, 120000} end end,
+    start_callers(1, [Work(5, ok), Work(5, ok), Work(500, Large), Work(1000, Large), Work(LongestMs, Large)]).
+
+start_callers(Seed, Nexts) ->
+    Start = fun({N, Next}) -> spawn(fun() -> rand:seed(exsss, {Seed, N, 0}), calls(Next, []) end) end,
+    put(callers, lists:map(Start, lists:enumerate(Nexts))),
     ok.
 
 %% Returns the id, function and outcome of each call.
@@ -42,18 +56,17 @@ stop_calls() ->
     [Caller ! {stop, self()} || Caller <- Callers],
     lists:append([receive {Caller, Calls} -> Calls end || Caller <- Callers]).
 
-calls(Done) ->
+calls(Next, Done) ->
     receive
         {stop, From} -> From ! {self(), Done}
     after 10 ->
         Id = erlang:unique_integer([positive]),
-        Function = pick([plain, rated, small, capped, far]),
+        {Function, Deed, Timeout} = Next(),
         Helper = pick([isthmus_pool, 'Elixir.Isthmus.Pool']),
-        Args = [Id, pick(deeds(Function))],
 
         %% A process keeps its bridge, so only new ones reach a bridge that has restarted.
-        {_, Monitor} = spawn_monitor(fun() -> exit(Helper:try_call(?MODULE, Function, Args, 200)) end),
-        receive {'DOWN', Monitor, _, _, Result} -> calls([{Id, Function, outcome(Result)} | Done]) end
+        {_, Monitor} = spawn_monitor(fun() -> exit(outcome(Helper:try_call(?MODULE, Function, [Id, Deed], Timeout))) end),
+        receive {'DOWN', Monitor, _, _, Outcome} when is_atom(Outcome) -> calls(Next, [{Id, Function, Outcome} | Done]) end
     end.
 
 outcome({ok, _}) -> ok;

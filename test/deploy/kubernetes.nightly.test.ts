@@ -327,7 +327,7 @@ zone:
         clusters.run("curl", "-sf", `http://${pods[0]!.address}:4390${path}`).catch(String);
       await expect
         .poll(() => get("/status"), { timeout: 60_000, interval: 300 })
-        .toContain("to_billing_isthmus-1@isthmus.bridge.svc");
+        .toMatch(/"others":\s*\[[^\]]*isthmus_shop_/);
       await expect.poll(() => get("/readyz"), { timeout: 60_000, interval: 300 }).toContain('"ready": true');
       await Promise.all(pool.map((one) => one.stop()));
     });

@@ -2,7 +2,7 @@
 // builds on the one before. pods.nightly.test.ts runs the commands that need Kubernetes.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { basename, join, relative } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { prints } from "../support/machines.ts";
 import { describeNetwork, type Network, startNetwork } from "../support/network-namespaces.ts";
@@ -10,12 +10,14 @@ import { isNightly } from "../support/nightly.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { root } from "../support/pages.ts";
 import { blocksOf, blockWith, PATH_PAGES, type PathPage } from "../support/path-pages.ts";
+import { buildReleasedCommand, releasedFile } from "../support/released-command.ts";
 import { privateSystem } from "./private-system.ts";
 
 const SHOPS = ["shop@10.0.0.11", "shop@10.0.0.12"] as const;
 const BILLINGS = ["billing@10.0.0.13", "billing@10.0.0.14"] as const;
 const SOON = { timeout: 90_000, interval: 500 };
-const POOL = blockWith("deploy", "to_billing_${INSTANCE}");
+const POOL = readFileSync(join(root, "examples/starter/isthmus.yaml"), "utf8");
+const UNIT = "deploy/systemd/isthmus@.service";
 
 let home: string;
 let network: Network;
@@ -75,7 +77,8 @@ async function restart(node: string): Promise<void> {
   releases.set(node, await inRelease(node));
 }
 
-const status = (): Promise<string> => shell("set +e", printed("operate", "do isthmus status"), "true");
+const status = (): Promise<string> =>
+  shell("for port in 4391 4392; do isthmus status --url http://127.0.0.1:$port || true; done");
 const bridgeLogs = (): Promise<string> => shell("cat /var/lib/isthmus@*.log || true");
 
 /** Waits until both bridges would send calls to both nodes of billing. */
@@ -84,8 +87,15 @@ async function bothServe(): Promise<void> {
   await expect.poll(async () => (await status()).split(route), SOON).toHaveLength(3);
 }
 
+async function restartDuringCall(node: string): Promise<void> {
+  await evaluate(node, `Code.require_file("${root}test/deploy/path_load.exs"); PathLoad.delay_until_stop()`);
+  await restart(node);
+  await bothServe();
+}
+
+/** Rejects if the page's commands end with a failure. */
 function rollOut(file: string): Promise<string> {
-  writeFileSync(inExample("pool.yaml"), file);
+  writeFileSync(inExample("isthmus.yaml"), file);
   return shell("set +e", printed("operate", "systemctl restart"));
 }
 
@@ -135,7 +145,7 @@ describeNetwork("the path", () => {
   });
 
   it("makes the first call", async () => {
-    const steps = ["mix compile", "epmd -daemon", "IO.inspect", "cat billing.log", "jobs -p"];
+    const steps = ["mix compile", "epmd -daemon", "IO.inspect", "&& wait"];
     const output = await shell(...steps.map((part) => printed("first-call", part)));
 
     expect(output).toContain(printed("first-call", "receipt-7"));
@@ -147,12 +157,9 @@ describeNetwork("the path", () => {
     expect(output.match(/3 tests, 0 failures|3 passed/g), output).toHaveLength(2);
   });
 
-  it("checks the file, and notices when a private function is exported", async () => {
-    const check = printed("test", "--explain");
-    await shell(check);
-
-    const opened = "mkdir opened; sed s,Api.charge/1,Payments.charge/2, isthmus.yaml > opened/isthmus.yaml";
-    await expect(shell(opened, "cd opened", check)).rejects.toThrow("is in order");
+  it("checks the file, and does not start without its variables", async () => {
+    await shell(printed("test", "isthmus check"));
+    await expect(shell("SHOP_HOSTS=127.0.0.1 isthmus run isthmus.yaml")).rejects.toThrow("BILLING_HOSTS");
   });
 
   it("deploys two releases and a pool", async () => {
@@ -170,8 +177,7 @@ describeNetwork("the path", () => {
     }
     await Promise.all([...SHOPS, ...BILLINGS].map(restart));
 
-    writeFileSync(inExample("pool.yaml"), POOL);
-    await shell(printed("deploy", "diff <("), printed("deploy", "useradd"));
+    await shell(printed("deploy", "useradd"));
     await bothServe();
     await expect.poll(() => shell(printed("deploy", "isthmus status --url")), SOON).toContain("ready");
     await expect
@@ -200,19 +206,35 @@ describeNetwork("the path", () => {
       await shell(printed("operate", "systemctl reload"));
 
       await restart(SHOPS[1]);
-      for (const node of isNightly ? BILLINGS : [BILLINGS[0]]) {
-        await evaluate(
-          node,
-          `Code.require_file("${root}test/deploy/path_load.exs"); PathLoad.delay_until_stop()`,
-        );
-        await restart(node);
-        await bothServe();
-      }
+      for (const node of isNightly ? BILLINGS : [BILLINGS[0]]) await restartDuringCall(node);
 
-      const [routes] = /^routes:.*/ms.exec(printed("export-an-api", "Billing.Api.limit/0"))!;
       const admin = printed("operate", "open_admin_port");
-      const output = await rollOut(POOL.replace(/^routes:.*/ms, routes).replace(/^admin:.*\n/m, admin));
+      const output = await rollOut(POOL.replace(/^admin:.*\n/m, admin));
       expect(output.match(/"ready": true/g), output).toHaveLength(2);
+    });
+  });
+
+  it("moves the pool to 0.7.0 and its files, and back, without failing a call", {
+    timeout: 360_000,
+  }, async () => {
+    const released = relative(home, await buildReleasedCommand(home));
+    const releasedPool = releasedFile("deploy/systemd/pool.yaml");
+    writeFileSync(join(home, "released.service"), releasedFile(UNIT));
+    await shell("cp -R ~/released /usr/local/lib", "cp /usr/local/bin/isthmus ~/today");
+
+    await withCalls(async () => {
+      await shell(
+        `sed -i 's,[^ ]*/isthmus.js,/usr/local/lib/${released},' /usr/local/bin/isthmus`,
+        "cp ~/released.service /etc/systemd/system/isthmus@.service",
+      );
+      await rollOut(releasedPool);
+      const drains = "IO.inspect(length(:pg.get_members(:isthmus, {:isthmus, :drains})))";
+      expect(await evaluate(BILLINGS[0], drains)).toBe("0\n");
+      if (isNightly) await restartDuringCall(BILLINGS[0]);
+
+      await shell("cp ~/today /usr/local/bin/isthmus", `cp ~/isthmus/${UNIT} /etc/systemd/system`);
+      if (isNightly) await rollOut(releasedPool);
+      await rollOut(POOL);
     });
 
     const added = "IO.inspect(Isthmus.Pool.call(Billing.Api, :limit, []))";
@@ -223,7 +245,7 @@ describeNetwork("the path", () => {
   if (isNightly)
     it("stops a bad rollout at its first bridge, and rolls it back", async () => {
       await withCalls(async () => {
-        const output = await rollOut(POOL.replace("charge/1", "chrage/1"));
+        const output = await rollOut(POOL.replace("charge/1", "chrage/1")).then(() => "no failure", String);
         expect(output).toContain(printed("operate", "chrage").trim());
         expect(output).not.toContain('"ready": true');
 
@@ -235,17 +257,19 @@ describeNetwork("the path", () => {
   it("shows failed calls as the last page quotes them", async () => {
     const quoted = (part: string): string => printed("when-a-call-fails", part).trim();
     const failure = (call: string): Promise<string> =>
-      evaluate(SHOPS[0], `try do ${call} catch _, reason -> IO.inspect(reason, width: :infinity) end`);
+      evaluate(SHOPS[0], `IO.inspect(${call}, width: :infinity)`);
     const logs = (): string => Array.from(releases.values(), ({ output }) => output).join("");
 
-    expect(await failure("Shop.checkout(%Shop.Order{items: [%URI{}]})")).toContain("{:exception, :undef, ");
+    expect(await failure("Shop.Billing.charge(%Shop.Order{items: [%URI{}]})")).toContain(
+      "{:not_started, :denied}",
+    );
     await expect.poll(status, SOON).toContain(quoted("denies the struct"));
 
-    expect(await failure("Shop.checkout(%Shop.Order{})")).toContain("{:exception, :function_clause, []}");
+    expect(await failure("Shop.Billing.charge(%Shop.Order{})")).toContain("{:failed, :function_clause}");
     await expect.poll(logs, SOON).toContain(quoted("FunctionClauseError"));
 
     // The helper warns once a minute, and a call that came before the bridges may have used that up.
-    await failure("Process.unregister(:isthmus_pool_warned)");
+    await evaluate(SHOPS[0], "if pid = Process.whereis(:isthmus_pool_warned), do: Process.exit(pid, :kill)");
     await evaluate(
       SHOPS[0],
       "spawn(fn -> Process.group_leader(self(), Process.whereis(:user)); Isthmus.Pool.call(Billing.Api, :refund, [7]) end)",

@@ -11,8 +11,9 @@ start() {
   # The service inherits this lock, so that `stop` can wait for its end.
   exec 9>"$state.lock"
   flock 9
-  env -i $(setting Environment) setpriv --reuid="$(setting User)" --regid="$(setting User)" --clear-groups \
-    $(setting ExecStart) </dev/null &>>"$state.log" &
+  env -i $(setting Environment) $(cat "$(setting EnvironmentFile | sed s/^-//)") \
+    setpriv --reuid="$(setting User)" --regid="$(setting User)" --clear-groups \
+    sh -c "exec $(setting ExecStart | sed 's/\$\$/$/g')" </dev/null &>>"$state.log" &
   echo $! >"$state.pid"
   exec 9>&-
 }

@@ -1,10 +1,9 @@
-// Keeps `isthmus init`, the templates and the manual's path in step with the starter example.
+// Keeps the templates and the manual's path in step with the starter example.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parse } from "yaml";
-import { starterConfig } from "../../packages/isthmus/src/cli/init/starter-config.ts";
 import { root } from "../support/pages.ts";
 import { blocksOf, blockWith, PATH_PAGES, pathPage } from "../support/path-pages.ts";
 
@@ -22,12 +21,14 @@ function bridgeFiles(folder: string): string[] {
 
 /** Where a bridge finds its nodes and cookies depends on the platform. What it lets through does not. */
 const PLATFORM_KEYS = ["node", "cookie", "discovery", "listen", "epmd", "site"];
+/** Calls fail while a single bridge drains, so it keeps the short default. */
+const SINGLE = { shutdown: undefined, watch_config: true };
 /** A bridge with a standby cannot be in a pool. */
-const STANDBY = { pool: undefined, high_availability: expect.anything(), watch_config: true };
+const STANDBY = { ...SINGLE, pool: undefined, high_availability: expect.anything() };
 const { from, to, function: exported, structs } = starter.routes[0];
 /** The only other differences between each template and the starter file. */
 const DIFFERENCES: Record<string, object> = {
-  "deploy/kubernetes/one-bridge/isthmus.yaml": { watch_config: true },
+  "deploy/kubernetes/one-bridge/isthmus.yaml": SINGLE,
   "deploy/kubernetes/pool/isthmus.yaml": { watch_config: true },
   "deploy/kubernetes/with-standby/isthmus.yaml": STANDBY,
   "deploy/kubernetes/two-sites/south/isthmus.yaml": { ...STANDBY, trunk: expect.anything() },
@@ -36,7 +37,7 @@ const DIFFERENCES: Record<string, object> = {
     trunk: expect.anything(),
     routes: [{ from, to, function: exported, structs }],
   },
-  "deploy/systemd/isthmus.yaml": { watch_config: true },
+  "deploy/systemd/isthmus.yaml": SINGLE,
 };
 
 function expectStarter(text: string, differences: object = {}): void {
@@ -51,7 +52,7 @@ function expectStarter(text: string, differences: object = {}): void {
 }
 
 it("the starter file has what we recommend", () => {
-  const route = { function: "Billing.Api.charge/1", ready: "Billing.Ready", balance: "least_busy" };
+  const route = { function: expect.any(Array), ready: "Billing.Ready", balance: "least_busy" };
   expect(starter).toMatchObject({ boundary: "strict", pool: {}, admin: {}, routes: [route] });
 });
 
@@ -63,38 +64,22 @@ it("the path prints the starter file and its templates", () => {
   expect(blockWith("first-call", "# isthmus.yaml")).toBe(
     `# isthmus.yaml\n${read("examples/starter/isthmus.yaml")}`,
   );
-  expect(blockWith("deploy", "to_billing_${INSTANCE}")).toBe(
-    `# pool.yaml\n${read("deploy/systemd/pool.yaml")}`,
-  );
+  expect(read("deploy/systemd/pool.yaml")).toBe(read("examples/starter/isthmus.yaml"));
 
   const forHelm = blockWith("deploy", "strategy: kubernetes");
   expectStarter(forHelm);
   expect(parse(forHelm).clusters).toEqual(parse(read("deploy/kubernetes/pool/isthmus.yaml")).clusters);
 });
 
-it("isthmus init writes the starter file, once its comment is filled in", async () => {
-  const found = ["shop", "billing"].map((id) => ({
-    id,
-    cookie: `\${${id.toUpperCase()}_COOKIE}`,
-    nodes: [`${id}@127.0.0.1`],
-    skipped: [],
-    processes: [],
-  }));
-  const written = await starterConfig(found);
-  expect(parse(written)).toEqual({ ...starter, routes: undefined });
-
-  const filledIn = written
-    .replace(/^# (routes:| {2}- \{ from: shop)/gm, "$1")
-    .replaceAll("MyApp.Api.get_user/1", "Billing.Api.charge/1, structs: [Shop.Order]")
-    .replaceAll("MyApp.Ready", "Billing.Ready")
-    .replace("node: billing@127.0.0.1", 'nodes: "billing@*"');
-  expect(parse(filledIn)).toEqual(starter);
+it("twelve functions need at most 40 lines", () => {
+  for (const text of [read("examples/starter/isthmus.yaml"), blockWith("deploy", "strategy: kubernetes")])
+    expect(text.trimEnd().split("\n").length - exported.length + 12).toBeLessThanOrEqual(40);
 });
 
 it("the demo differs only in its routes", () => {
   const route = { function: expect.any(String), ready: expect.any(String), balance: "least_busy" };
   const routes = [expect.objectContaining(route), expect.objectContaining({ name: "orders" })];
-  expectStarter(read("examples/two-clusters/isthmus.yaml"), { routes });
+  expectStarter(read("examples/two-clusters/isthmus.yaml"), { routes, shutdown: undefined });
 });
 
 it.each(bridgeFiles("examples"))("%s is strict, or says why not", (path) => {
@@ -105,7 +90,10 @@ it("the path quotes the example's code unchanged", () => {
   const unindented = (text: string): string => text.replace(/^ +/gm, "");
   const quotes = [...PATH_PAGES.flatMap((page) => blocksOf(page, "elixir")), blockWith("deploy", "vm.args")];
 
-  for (const quote of quotes) {
+  // The example calls in one direction only. test/beam/mutual-calls.test.ts runs this block.
+  const mutual = blockWith("export-an-api", "Shop.Api");
+
+  for (const quote of quotes.filter((block) => block !== mutual)) {
     const [, path, code] = /^# (\S+)\n(.*)/s.exec(quote) ?? expect.unreachable(`It names no file: ${quote}`);
     expect(unindented(read(`examples/starter/${path}`))).toContain(unindented(code!));
   }

@@ -91,12 +91,12 @@ the root context and the keys. The result is empty if the value is missing, or i
 {{- fail "A pool cannot have trunk.enabled, because each of its bridges needs an address of its own. Use one replica at each site." }}
 {{- end }}
 {{- if not (or (hasKey $config "pool") (hasKey $config "Error")) }}
-{{- fail "With more than one replica, config needs \"pool: {}\", and ${HOSTNAME} in the bridge's node names." }}
+{{- fail "With more than one replica, config needs \"pool: {}\"." }}
 {{- end }}
 {{- range $id, $cluster := $clusters }}
 {{- if kindIs "map" $cluster }}
 {{- if and $cluster.node (not (contains "${" (toString $cluster.node))) }}
-{{- fail (printf "All replicas would be named %v. Put ${HOSTNAME} into clusters.%s.node." $cluster.node $id) }}
+{{- fail (printf "All replicas would be named %v. Remove clusters.%s.node, or put ${HOSTNAME} into it." $cluster.node $id) }}
 {{- end }}
 {{- end }}
 {{- end }}

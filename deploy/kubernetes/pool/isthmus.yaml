@@ -1,11 +1,8 @@
 boundary: strict
 pool: {}
+shutdown: { drain_seconds: 15 }
 clusters:
   shop:
-    # HOSTNAME is the name of the pod. The host does not have to resolve, because the bridge connects to the nodes.
-    node: "to_billing_${HOSTNAME}@isthmus.bridge.svc"
-    listen: { host: 127.0.0.1 }
-    epmd: { register: false }
     cookie: { file: shop, check_permissions: false }
     discovery:
       # The API reports a new pod at once, while a DNS cache can keep its calls failing for half a minute.
@@ -16,9 +13,6 @@ clusters:
         node_basename: shop
         condition: any
   billing:
-    node: "to_shop_${HOSTNAME}@isthmus.bridge.svc"
-    listen: { host: 127.0.0.1 }
-    epmd: { register: false }
     cookie: { file: billing, check_permissions: false }
     discovery:
       strategy: kubernetes
@@ -36,7 +30,9 @@ watch_config: true
 routes:
   - from: shop
     to: billing
-    function: Billing.Api.charge/1
+    function:
+      - Billing.Api.charge/1
+      - Billing.Api.limit/0
     structs: [Shop.Order]
     nodes: "billing@*"
     ready: Billing.Ready

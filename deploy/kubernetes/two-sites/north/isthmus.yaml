@@ -27,5 +27,7 @@ routes:
   # The south site chooses the node.
   - from: shop
     to: billing
-    function: Billing.Api.charge/1
+    function:
+      - Billing.Api.charge/1
+      - Billing.Api.limit/0
     structs: [Shop.Order]

@@ -1,11 +1,14 @@
 defmodule Shop do
-  @moduledoc "The shop's own logic, which knows nothing about the bridge."
+  @moduledoc "The shop's own logic."
 
-  @spec checkout(Shop.Order.t(), module()) :: {:paid, String.t()} | :ask_for_another_card
+  @spec checkout(Shop.Order.t(), module()) ::
+          {:paid, String.t()} | :ask_for_another_card | :try_again | :may_have_paid
   def checkout(order, billing \\ Shop.Billing) do
     case billing.charge(order) do
       {:ok, receipt} -> {:paid, receipt}
       {:error, :declined} -> :ask_for_another_card
+      {:error, %Isthmus.Pool.Error{reason: {:not_started, _}}} -> :try_again
+      {:error, %Isthmus.Pool.Error{}} -> :may_have_paid
     end
   end
 end

@@ -2,17 +2,17 @@ defmodule Shop.BridgeTest do
   use ExUnit.Case
 
   setup_all do
-    System.put_env("SHOP_COOKIE", Base.encode16(:crypto.strong_rand_bytes(16)))
-    System.put_env("BILLING_COOKIE", Base.encode16(:crypto.strong_rand_bytes(16)))
+    # The bridge looks for the cookies beside its file.
+    folder = Mix.Project.build_path()
+    File.cp!("../isthmus.yaml", "#{folder}/isthmus.yaml")
+    shop_cookie = create_cookie("#{folder}/shop.cookie")
+    billing_cookie = create_cookie("#{folder}/billing.cookie")
+    System.put_env(%{"SHOP_HOSTS" => "127.0.0.1", "BILLING_HOSTS" => "127.0.0.1"})
 
-    {_, 0} = System.cmd("epmd", ["-daemon"])
-    start_billing()
-
-    {:ok, _} = Node.start(:"shop@127.0.0.1")
-    Node.set_cookie(String.to_atom(System.fetch_env!("SHOP_COOKIE")))
-    on_exit(&Node.stop/0)
-
-    start_supervised!({Isthmus, ["run", "../isthmus.yaml", "--log-level", "warn"]})
+    start_shop(shop_cookie)
+    start_supervised!({Isthmus, ["run", "#{folder}/isthmus.yaml", "--log-level", "warn"]})
+    # Billing comes last, in case it waits for a bridge too.
+    start_billing(billing_cookie)
     :ok = Isthmus.Pool.await({:module, Billing.Api})
   end
 
@@ -22,11 +22,26 @@ defmodule Shop.BridgeTest do
 
   test "a struct that the route does not list is denied" do
     order = %Shop.Order{id: 7, cents: 1200, items: [URI.parse("/books/1")]}
-    assert {:exception, :undef, _} = catch_error(Shop.checkout(order))
+    assert {:error, %{reason: {:not_started, :denied}}} = Shop.Billing.charge(order)
+  end
+
+  defp create_cookie(path) do
+    cookie = Base.encode16(:crypto.strong_rand_bytes(16))
+    File.touch!(path)
+    File.chmod!(path, 0o600)
+    File.write!(path, cookie)
+    cookie
+  end
+
+  defp start_shop(cookie) do
+    {_, 0} = System.cmd("epmd", ["-daemon"])
+    {:ok, _} = Node.start(:"shop@127.0.0.1")
+    Node.set_cookie(String.to_atom(cookie))
+    on_exit(&Node.stop/0)
   end
 
   # The node is controlled through its standard input, so it stays a separate cluster.
-  defp start_billing do
+  defp start_billing(cookie) do
     {_, 0} = System.cmd("mix", ["compile"], cd: "../billing", env: [{"MIX_ENV", "test"}])
     paths = :filelib.wildcard(~c"../billing/_build/test/lib/*/ebin") ++ :code.get_path()
 
@@ -36,7 +51,7 @@ defmodule Shop.BridgeTest do
         host: ~c"127.0.0.1",
         longnames: true,
         connection: :standard_io,
-        args: [~c"-setcookie", :os.getenv(~c"BILLING_COOKIE"), ~c"-pz" | paths]
+        args: [~c"-setcookie", to_charlist(cookie), ~c"-pz" | paths]
       })
 
     {:ok, _} = :peer.call(peer, Application, :ensure_all_started, [:billing], 30_000)

@@ -1,5 +1,5 @@
 defmodule Billing.Api do
-  @moduledoc "The functions for other clusters. Each one needs a route in isthmus.yaml."
+  @moduledoc "The functions for other clusters. Each one must be listed in isthmus.yaml."
   require Logger
 
   @spec charge(map()) :: {:ok, String.t()} | {:error, :declined}

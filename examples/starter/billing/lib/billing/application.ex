@@ -6,9 +6,8 @@ defmodule Billing.Application do
   def start(_type, _args) do
     children = [
       {Billing.Payments, limit: 100_000},
-      # Children stop in reverse order, so these two come last.
-      {Isthmus.Drain, 5000},
-      Billing.Ready
+      # Children stop in reverse order, so this one comes after those that the API uses.
+      {Isthmus.Drain, ready: Billing.Ready}
     ]
 
     Supervisor.start_link(children, strategy: :one_for_one, name: Billing.Supervisor)
