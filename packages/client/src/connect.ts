@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { existsSync } from "node:fs";
+import { performance } from "node:perf_hooks";
 import { type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";

@@ -1,9 +1,16 @@
 import { atom, type Term, type Tuple, tuple } from "@isthmus/etf";
+import { realTime } from "@isthmus/wire/internal";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { BridgeSession } from "../src/connections/bridge-session.ts";
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] }));
-afterEach(() => void vi.useRealTimers());
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  vi.spyOn(realTime, "setInterval").mockImplementation(setInterval);
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
 
 /** A session whose bridge is played by the test. */
 function scene({ isOldBridge = false } = {}) {
@@ -27,9 +34,9 @@ function scene({ isOldBridge = false } = {}) {
   return { session, connection, say };
 }
 
-it("closes the connection after ten silent seconds", () => {
+it("closes the connection after 15 silent seconds", () => {
   const { connection } = scene();
-  vi.advanceTimersByTime(9500);
+  vi.advanceTimersByTime(14_500);
   expect(connection.close).not.toHaveBeenCalled();
   vi.advanceTimersByTime(1000);
   expect(connection.close.mock.calls[0]).toMatchObject([{ code: "TICK_TIMEOUT" }]);

@@ -1,6 +1,7 @@
 // Import `performance`, because the global `performance` is a getter, which is slow.
 import { performance } from "node:perf_hooks";
 import { nextTurn } from "./event-loop.ts";
+import { realTime } from "./real-time.ts";
 
 /** A running timer. */
 export interface Timer {
@@ -34,12 +35,17 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export const systemClock: Clock = {
   now: () => performance.now(),
   after(ms, run, { keepAlive = false, afterInput = false } = {}) {
-    if (afterInput) return deadline(ms, run, keepAlive);
-    const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
-    if (!keepAlive) handle.unref();
-    return { cancel: () => clearTimeout(handle) };
+    return afterInput ? deadline(ms, run, keepAlive) : start(realTime, ms, run, keepAlive);
   },
 };
+
+type Timers = Pick<typeof realTime, "setTimeout" | "clearTimeout">;
+
+function start({ setTimeout, clearTimeout }: Timers, ms: number, run: () => void, keepAlive: boolean): Timer {
+  const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
+  if (!keepAlive) handle.unref();
+  return { cancel: () => clearTimeout(handle) };
+}
 
 /** A timer that fires this late shows that the event loop was blocked. */
 const BLOCKED_MS = 5;
@@ -57,7 +63,8 @@ function deadline(ms: number, run: () => void, keepAlive: boolean): Timer {
       else timer = systemClock.after(Math.min(lateMs, CATCH_UP_MS), run, { keepAlive });
     });
   };
-  timer = systemClock.after(ms, expired, { keepAlive });
+  // Deadlines use the global timers, so that a test can skip to the timeout of a call.
+  timer = start(globalThis, ms, expired, keepAlive);
   return {
     cancel() {
       timer?.cancel();

@@ -1,9 +1,7 @@
 // Runs our own callbacks independently of the application code that happened to cause them.
 
 import { AsyncResource } from "node:async_hooks";
-// A test's fake timers replace the global `setImmediate`, but not this import. Our state is shared by the whole
-// process, so a callback that never runs would also break the tests that follow.
-import { clearInterval, setImmediate, setInterval } from "node:timers";
+import { realTime } from "./real-time.ts";
 
 const neutral = new AsyncResource("isthmus");
 
@@ -17,7 +15,7 @@ export function detached<T>(run: () => T): T {
 
 /** Calls `run` after the event loop has polled for input, like `setImmediate`. */
 export function nextTurn(run: () => void): void {
-  neutral.runInAsyncScope(setImmediate<[]>, undefined, run);
+  neutral.runInAsyncScope(realTime.setImmediate<[]>, undefined, run);
 }
 
 /**
@@ -25,8 +23,8 @@ export function nextTurn(run: () => void): void {
  * wherever the application awaits something that has no deadline.
  */
 export function stayAlive(): () => void {
-  const timer = setInterval(() => undefined, 2 ** 30);
-  return () => clearInterval(timer);
+  const timer = realTime.setInterval(() => undefined, 2 ** 30);
+  return () => realTime.clearInterval(timer);
 }
 
 /** Keeps the program running until `promise` has settled. */

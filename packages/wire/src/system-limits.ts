@@ -2,6 +2,7 @@ import { closeSync, openSync } from "node:fs";
 import type { Server } from "node:net";
 import { devNull } from "node:os";
 import type { Logger } from "./logger.ts";
+import { realTime } from "./real-time.ts";
 
 /** The system errors that mean a resource limit was reached, with advice for each. */
 const LIMITS: Readonly<Record<string, string>> = {
@@ -42,10 +43,10 @@ export function warnOfLimits(server: Server, logger: Logger): void {
   server.once("close", () => {
     servers.delete(server);
     if (servers.size > 0) return;
-    clearInterval(timer);
+    realTime.clearInterval(timer);
     timer = undefined;
   });
-  timer ??= setInterval(check, CHECK_MS).unref();
+  timer ??= realTime.setInterval(check, CHECK_MS).unref();
 }
 
 function check(): void {

@@ -21,6 +21,7 @@
 
 import { performance } from "node:perf_hooks";
 import { nextTurn } from "./event-loop.ts";
+import { realTime } from "./real-time.ts";
 
 /** The time that one job gets in a turn. All work done directly in socket callbacks shares one budget of the same size. */
 export const TURN_MS = 2;
@@ -101,8 +102,8 @@ function turn(): void {
     hasRun = true;
     if (performance.now() >= end) break;
   }
-  clearTimeout(timer);
+  realTime.clearTimeout(timer);
   if (owners.size === 0) return;
   if (hasRun) schedule();
-  else timer = setTimeout(schedule, WAIT_MS);
+  else timer = realTime.setTimeout(schedule, WAIT_MS);
 }

@@ -3,6 +3,7 @@
 // for a long time. A question that gets no answer rejects, which ends the round without a conclusion.
 
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 import { type Answer, listIn, type NodeWatcher } from "../health/node-watcher.ts";
 import { LIST_SCOPE } from "./list-terms.ts";
 
@@ -72,9 +73,7 @@ export async function msSinceData(node: NodeWatcher, bridge: Atom): Promise<numb
     await call(node, "inet", "getopts", socket, [tuple(atom("raw"), protocol, option, bytes)]),
   );
   const info = elementsOf(Array.isArray(options) ? options[0] : undefined)[3];
-  return info instanceof Uint8Array && info.length === bytes
-    ? Buffer.from(info).readUInt32LE(lastDataAt)
-    : Infinity;
+  return isBytes(info) && info.length === bytes ? Buffer.from(info).readUInt32LE(lastDataAt) : Infinity;
 }
 
 function answered(answer: Answer): Answer {

@@ -5,6 +5,7 @@
  */
 import { isDate, isMap } from "node:util/types";
 import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 import { isCharacters, propertiesOf, scalarOf, textOfCharacters } from "./from-term.ts";
 import type { Profile } from "./profile.ts";
 import { structForm } from "./structs.ts";
@@ -56,7 +57,7 @@ function isOpaque(value: unknown): boolean {
 export function isBrokenCopy(value: object, here: Term | undefined): boolean {
   if (Object.hasOwn(value, "hashA") && Object.hasOwn(value, "hashB") && Object.hasOwn(value, "text"))
     return true;
-  if (typeof here !== "object" || here instanceof Atom || here instanceof Uint8Array) return false;
+  if (typeof here !== "object" || here instanceof Atom || isBytes(here)) return false;
   if (!isTermObject(here)) return false;
   return Object.keys(value).join() === Object.keys(here).join();
 }

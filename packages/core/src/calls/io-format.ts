@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { Atom, atom, BitString, Float, ImproperList, type Term } from "@isthmus/etf";
-
+import { isBytes } from "@isthmus/etf/internal";
 import { flatText, prettyText } from "./pretty-print.ts";
 
 // An implementation of `io_lib:format/2` (see `io_lib_format.erl` in stdlib). We need it because a BEAM sends
@@ -173,7 +173,7 @@ export function charsText(chars: Term, latin1: boolean): string {
   for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
     if (typeof item === "number") parts.push(codePoint(item));
     else if (typeof item === "string") parts.push(item);
-    else if (item instanceof Uint8Array)
+    else if (isBytes(item))
       parts.push(Buffer.from(item).toString(latin1 || !isUtf8(item) ? "latin1" : "utf8"));
     else if (Array.isArray(item) || item instanceof ImproperList) {
       const items = item instanceof ImproperList ? [...item.elements, item.tail] : (item as readonly Term[]);

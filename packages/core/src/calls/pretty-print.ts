@@ -11,6 +11,7 @@ import {
   TermMap,
   Tuple,
 } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 
 // Prints terms the way `~p`, `~w`, `~P` and `~W` do. It follows `io_lib_pretty` and `io_lib:write` in stdlib.
 
@@ -276,7 +277,7 @@ function print(term: Term, depth: number, options: PrintOptions): Printed {
     return container({ kind: "tuple", items: tagged, rest }, "{", "}");
   }
   if (term instanceof TermMap) return printMap(term, depth, options);
-  if (term instanceof Uint8Array) return printBinary(term, undefined, depth, options);
+  if (isBytes(term)) return printBinary(term, undefined, depth, options);
   if (term instanceof BitString) return printBinary(term.bytes, term.bits, depth, options);
   if (term instanceof Float) return text(floatText(term.value));
   if (typeof term === "number" && !Number.isInteger(term)) return text(floatText(term));

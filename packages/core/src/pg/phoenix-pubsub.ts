@@ -1,4 +1,5 @@
 import { Atom, atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 import { boundedLogger, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
 import { catching } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
@@ -253,7 +254,7 @@ function forwardToLocal(topic: string, message: Term, options: PhoenixBroadcastO
 function readForward(term: Term): PhoenixBroadcast | undefined {
   if (!(term instanceof Tuple) || term.size !== 4 || term.elements[0] !== FORWARD) return undefined;
   const [, topic, message, dispatcher] = term.elements;
-  const text = topic instanceof Uint8Array ? Buffer.from(topic).toString() : topic;
+  const text = isBytes(topic) ? Buffer.from(topic).toString() : topic;
   if (typeof text !== "string" || !(dispatcher instanceof Atom)) return undefined;
   return { topic: text, message: message as Term, dispatcher };
 }

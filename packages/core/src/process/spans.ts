@@ -6,6 +6,7 @@
  * dependency.
  */
 import { atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 
 interface SpanContext {
   readonly traceId: string;
@@ -95,7 +96,7 @@ function senderSpan(token: Term | undefined, serials: number): RemoteSpan | unde
   if ((serial !== 1 && serial !== serials) || previous !== 0) return undefined;
   if (!(label instanceof Tuple) || label.size !== 2) return undefined;
   const [tag, text] = label.elements;
-  if (tag !== ISTHMUS || !(typeof text === "string" || text instanceof Uint8Array)) return undefined;
+  if (tag !== ISTHMUS || !(typeof text === "string" || isBytes(text))) return undefined;
   const [, traceId, spanId, flags] = TRACEPARENT.exec(Buffer.from(text.slice(0, 56)).toString()) ?? [];
   if (traceId === undefined || spanId === undefined) return undefined;
   return new RemoteSpan({ traceId, spanId, traceFlags: Number.parseInt(flags as string, 16) });

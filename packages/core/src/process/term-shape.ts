@@ -3,6 +3,7 @@
  * personal data. So an error shows only the shape of a term: its atoms, struct names and containers.
  */
 import { Atom, atom, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { isBytes } from "@isthmus/etf/internal";
 import { JS_ERROR } from "./atoms.ts";
 
 const STRUCT = atom("__struct__");
@@ -94,5 +95,5 @@ function pairsOf(keyword: Term | undefined): (readonly [Atom, Term])[] {
 
 /** The text of a binary, and an empty string for any other term. */
 export function textOf(term: Term | undefined): string {
-  return typeof term === "string" ? term : term instanceof Uint8Array ? Buffer.from(term).toString() : "";
+  return typeof term === "string" ? term : isBytes(term) ? Buffer.from(term).toString() : "";
 }

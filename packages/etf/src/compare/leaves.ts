@@ -4,6 +4,7 @@ import { bytesOfText, compareBytes } from "#platform";
 import type { Atom } from "../terms/atom.ts";
 import type { ExportFun } from "../terms/funs.ts";
 import type { Pid, Port, Reference } from "../terms/identifiers.ts";
+import { isBytes } from "../terms/is-bytes.ts";
 import type { BitString, Float } from "../terms/scalars.ts";
 
 export type Numeric = number | bigint | Float;
@@ -71,15 +72,11 @@ export function compareBits(a: Uint8Array | BitString | string, b: Uint8Array | 
 }
 
 function bytesOf(data: Uint8Array | BitString | string): Uint8Array {
-  return typeof data === "string"
-    ? bytesOfText(data, "utf8")
-    : data instanceof Uint8Array
-      ? data
-      : data.bytes;
+  return typeof data === "string" ? bytesOfText(data, "utf8") : isBytes(data) ? data : data.bytes;
 }
 
 function bitLength(data: Uint8Array | BitString | string, bytes: Uint8Array): number {
-  return typeof data === "string" || data instanceof Uint8Array ? bytes.length * 8 : data.bitLength;
+  return typeof data === "string" || isBytes(data) ? bytes.length * 8 : data.bitLength;
 }
 
 function compareNodes(a: Pid | Port | Reference, b: Pid | Port | Reference): number {

@@ -10,6 +10,7 @@ import { ATOM_FALSE, ATOM_TRUE, Atom, atomWire } from "../terms/atom.ts";
 import { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
 import { ExportFun, Fun } from "../terms/funs.ts";
 import { Pid, Port, Reference } from "../terms/identifiers.ts";
+import { isBytes } from "../terms/is-bytes.ts";
 import { hasDuplicateKeys } from "../terms/map-keys.ts";
 import { BitString, Float, LocalTerm } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
@@ -650,7 +651,7 @@ export class TermWriter {
       const a = item === true ? ATOM_TRUE : item === false ? ATOM_FALSE : item;
       if (typeof a === "number") at = this.#number(a, this.#reserve(11, at));
       else if (a instanceof Atom) at = this.#atom(a, at);
-      else if (ArrayBuffer.isView(a) && a instanceof Uint8Array) at = this.#binary(109, a, -1, at);
+      else if (isBytes(a)) at = this.#binary(109, a, -1, at);
       else if (typeof a === "string") at = this.#string(a, at);
       else break;
     }

@@ -2,6 +2,7 @@ import type { Atom } from "./atom.ts";
 import type { ImproperList, NativeRecord, Tuple } from "./containers.ts";
 import type { ExportFun, Fun } from "./funs.ts";
 import type { Pid, Port, Reference } from "./identifiers.ts";
+import { isBytes } from "./is-bytes.ts";
 import type { BitString, Float, LocalTerm } from "./scalars.ts";
 import type { TermMap } from "./term-map.ts";
 
@@ -60,7 +61,7 @@ export function kindOf(value: unknown): TermKind | undefined {
     case "object": {
       if (value === null) return undefined;
       if (Array.isArray(value)) return "list";
-      if (value instanceof Uint8Array) return "binary";
+      if (isBytes(value)) return "binary";
       if (value instanceof Map) return "map";
       return TERM in value || isOfOtherCopy(value) ? (value as unknown as TermObject).kind : undefined;
     }

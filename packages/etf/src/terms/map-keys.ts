@@ -4,6 +4,7 @@ import { bytesOfText, textOf } from "#platform";
 import { compareTermsExact, sortKeys } from "../compare/order.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom } from "./atom.ts";
+import { isBytes } from "./is-bytes.ts";
 import type { TermMap } from "./term-map.ts";
 
 /** Up to this many binary keys are compared pairwise. */
@@ -55,7 +56,7 @@ function othersRepeat(flat: readonly Term[], map: TermMap | undefined): boolean 
   for (let i = 0; i < flat.length; i += 2) {
     const key = flat[i] as Term;
     if (typeof key === "number") numbers.push(key);
-    else if (key instanceof Uint8Array || typeof key === "string") binaries.push(key);
+    else if (isBytes(key) || typeof key === "string") binaries.push(key);
     else if (typeof key !== "boolean" && !(key instanceof Atom)) rest++;
   }
   if (numbersRepeat(numbers) || binariesRepeat(binaries)) return true;

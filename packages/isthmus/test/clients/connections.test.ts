@@ -47,7 +47,7 @@ it("a silent connection is closed, but not for a slow upload, backpressure or a 
   line.stall();
 
   const lost = await new Promise<{ reason: Error }>((resolve) => cutOff.on("disconnect", resolve));
-  expect(lost.reason.message).toContain("has sent nothing for 10 s");
+  expect(lost.reason.message).toContain("has sent nothing for 15 s");
   await setTimeout(500);
   uplink.isSlow = false;
   await upload;

@@ -1,0 +1,53 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { startFake } from "./cluster.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+async function scene() {
+  const { fake, open } = await startFake();
+  fake.serve("quick", { call: () => 42 });
+  fake.serve("stuck", { call: () => new Promise(() => undefined) });
+  return await open();
+}
+
+it("keeps the connection while a test skips an hour", async () => {
+  const client = await scene();
+  vi.advanceTimersByTime(3_600_000);
+  const answer = client.server("quick").call("get");
+  vi.advanceTimersByTime(2000);
+
+  expect(await answer).toBe(42);
+  expect(client.status().lostConnections).toBe(0);
+  vi.runAllTimers();
+});
+
+it("drains a client that has a worker", async () => {
+  const client = await scene();
+  await client.serve("Worker", { ping: () => "pong" });
+
+  await client.drain();
+  expect(client.status().isReady).toBe(false);
+});
+
+it("ends a drain at its timeout", async () => {
+  const client = await scene();
+  const outcome = client
+    .server("stuck")
+    .call("get")
+    .catch(({ code }) => code);
+
+  await client.drain(20);
+  expect(await outcome).toBe("NODE_CLOSED");
+});
+
+it("lets a test skip to a call's timeout", async () => {
+  const client = await scene();
+  const outcome = client
+    .server("stuck", { timeoutMs: 3_600_000 })
+    .call("get")
+    .catch(({ code }) => code);
+
+  await vi.advanceTimersByTimeAsync(3_600_000);
+  expect(await outcome).toBe("CALL_TIMEOUT");
+});
