@@ -4,7 +4,7 @@ import { performance } from "node:perf_hooks";
 import { type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
-import { guardedLogger } from "@isthmus/wire/internal";
+import { checkIsOptions, guardedLogger } from "@isthmus/wire/internal";
 import type { AnyModules } from "./calls/signatures.ts";
 import { Client } from "./client.ts";
 import { type ClientBalance, ClientConnections, hasCause, isNameError } from "./connections/connections.ts";
@@ -87,6 +87,7 @@ export async function connect<Modules extends object = AnyModules>(
   nodes: string | readonly string[] | NodeSource,
   options: ConnectOptions = {},
 ): Promise<Client<Modules>> {
+  checkIsOptions(options, "The options of connect", "{ cookie }");
   const {
     signal,
     profile = "elixir",

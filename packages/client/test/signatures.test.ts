@@ -1,5 +1,15 @@
-import { expectTypeOf, it } from "vitest";
-import { type AtomOf, atom, type Client, ok, serve, type TupleOf, type WorkerRequest } from "../src/index.ts";
+import { expect, expectTypeOf, it } from "vitest";
+import {
+  type AtomOf,
+  atom,
+  type Client,
+  type ErrorCode,
+  ok,
+  serve,
+  type TupleOf,
+  tuple,
+  type WorkerRequest,
+} from "../src/index.ts";
 
 interface Shop {
   "MyApp.Catalog": {
@@ -59,4 +69,24 @@ it("a worker's handlers can be typed with an interface", () => {
     // @ts-expect-error: a handler is a function
     serve({ render: "page" });
   });
+});
+
+it("one type has the error codes of all packages below the client", () => {
+  type Common =
+    | "NO_NODE"
+    | "CALL_TIMEOUT"
+    | "EPMD_TIMEOUT"
+    | "ETF_ATOM_INVALID"
+    | "TLS_CLOSED"
+    | "NODE_NAME_INVALID";
+  expectTypeOf<Common | "HOST_LOOKUP_FAILED" | "OPTION_INVALID">().toExtend<ErrorCode>();
+  expectTypeOf<"NO_NODES">().not.toExtend<ErrorCode>();
+});
+
+it("ok() understands a typed stub", () => {
+  type Reply = ReturnType<Shop["MyApp.Catalog"]["sort"]>;
+  const [found, missing]: Reply[] = [tuple("ok", ["book"]), tuple("error", "unknown")];
+
+  expect(ok(found)).toEqual(["book"]);
+  expect(() => ok(missing)).toThrow(expect.objectContaining({ code: "ERROR_REPLY" }));
 });

@@ -13,6 +13,7 @@ import {
 import { guarded, guardedLogger } from "@isthmus/wire/internal";
 import { DEFAULT_TIMEOUT_MS, discard, type EpmdAddress, exchange } from "./client.ts";
 import { epmdError } from "./errors.ts";
+import { hostOptions } from "./host-options.ts";
 import { alive2Format } from "./reply-reader.ts";
 import { type Alive2Fields, encodeAlive2Request } from "./requests.ts";
 
@@ -103,7 +104,7 @@ async function announce(
   const node = { name: options.name, port: options.port };
   announcing.add(node);
   const { reply, socket } = await exchange(request, alive2Format, {
-    ...options.epmd,
+    ...hostOptions(options.epmd ?? {}),
     timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     ...(signal === undefined ? {} : { signal }),
     ...(options.clock === undefined ? {} : { clock: options.clock }),

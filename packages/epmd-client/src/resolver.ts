@@ -2,6 +2,7 @@ import type { NodeName } from "@isthmus/wire";
 import { type EpmdRequestOptions, epmdAt, listNames, lookupPort } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
+import { hostOptions } from "./host-options.ts";
 import { checkInteger } from "./names.ts";
 
 /** Address of a node's distribution port. */
@@ -45,7 +46,8 @@ export interface EpmdResolverOptions {
  * The resolver throws `NODE_NOT_REGISTERED` if epmd does not know the name. It also passes on the errors of
  * {@link lookupPort}.
  */
-export function epmdResolver(options: EpmdResolverOptions = {}): NodeResolver {
+export function epmdResolver(given: EpmdResolverOptions | string = {}): NodeResolver {
+  const options = hostOptions(given);
   return async (node, resolveOptions) => {
     const host = options.host ?? node.host;
     const port = options.port ?? epmdEnvironment().port;
@@ -87,7 +89,7 @@ export function staticResolver(
   table: Readonly<Record<string, StaticEndpoint>>,
   fallback?: NodeResolver,
 ): NodeResolver {
-  const endpoints = new Map(Object.entries(table));
+  const endpoints = new Map<string, StaticEndpoint>(table instanceof Map ? table : Object.entries(table));
   return async (node, options) => {
     const found = endpoints.get(node.full);
     if (found !== undefined) return endpoint(found.host ?? node.host, found.port);

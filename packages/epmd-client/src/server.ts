@@ -8,7 +8,7 @@ import {
   systemClock,
   type Timer,
 } from "@isthmus/wire";
-import { guarded, guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
+import { checkIsOptions, guarded, guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
 import { listNames } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { type EpmdErrorCode, epmdError } from "./errors.ts";
@@ -340,6 +340,12 @@ const ENSURE_ATTEMPTS = 3;
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
+  checkIsOptions(
+    options,
+    "The server's options",
+    '{ addresses: ["10.0.0.5"], port: 4369 }',
+    "EPMD_OPTIONS_INVALID",
+  );
   const environment = epmdEnvironment();
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const wanted = options.addresses ?? environment.addresses;

@@ -29,7 +29,8 @@ export function nodeNames(
   logger: Logger = silentLogger,
 ): string[] {
   const names = new Set<string>();
-  for (const host of hosts) {
+  // A string is iterable too, and would give a node for each character.
+  for (const host of typeof hosts === "string" ? [hosts] : hosts) {
     const name = `${basename}@${host}`;
     if (isNodeName(name)) names.add(name);
     else logger.debug({ basename, host }, "invalid node name skipped");

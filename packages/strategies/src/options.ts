@@ -1,4 +1,5 @@
 import { nearest } from "@isthmus/wire";
+import { checkIsOptions } from "@isthmus/wire/internal";
 import type * as v from "valibot";
 import { optionInvalid } from "./errors.ts";
 import { type OptionKind, schemaOf } from "./option-kinds.ts";
@@ -54,6 +55,10 @@ export function readOptions<S extends OptionSchemas>(
   specs: S,
   given: Readonly<Record<string, unknown>>,
 ): OptionsOf<S> {
+  // An empty keyword list from Elixir arrives as an array.
+  if (!Array.isArray(given))
+    checkIsOptions(given, `The options of ${strategy}`, "{ option: value }", "STRATEGY_OPTIONS_INVALID");
+
   const names = optionNames(specs);
   const written = new Map<string, string>();
   for (const [key, value] of Object.entries(given)) {

@@ -34,3 +34,6 @@ export const WIRE_ERRORS = {
     advice: "Run the `npm install` command that the message shows.",
   },
 } satisfies ErrorFacts;
+
+/** The code of an error that all packages share. */
+export type WireErrorCode = keyof typeof WIRE_ERRORS;

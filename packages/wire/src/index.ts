@@ -13,6 +13,7 @@ export {
   type TimerOptions,
 } from "./clock.ts";
 export { type ErrorOf, IsthmusError, type IsthmusErrorOptions, isIsthmusError, newError } from "./errors.ts";
+export type { WireErrorCode } from "./facts.ts";
 export { FrameSplitter, type FrameStream, OVERSIZED_HEAD_BYTES } from "./frame-splitter.ts";
 export { boundedLogger, type Logger, type LogMethod, silentLogger, stderrLogger } from "./logger.ts";
 export { nearest } from "./nearest.ts";

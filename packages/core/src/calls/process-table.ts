@@ -1,5 +1,6 @@
 import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
+import { checkIsOptions } from "@isthmus/wire/internal";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
@@ -132,6 +133,7 @@ export class ProcessTable {
    * @throws IsthmusError `NODE_CLOSED`, `PROCESS_LIMIT`, `NAME_TAKEN`, `OPTION_INVALID`
    */
   spawn(options: SpawnOptions = {}): Process {
+    checkIsOptions(options, "The options of spawn", "{ onMessage }");
     return this.#runtime.spawn(options);
   }
 

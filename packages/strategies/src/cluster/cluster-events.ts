@@ -1,6 +1,6 @@
 import { Atom, atom, inspectTerm, Pid, type Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { boundedLogger, type Logger, registeredName, silentLogger, systemClock } from "@isthmus/wire";
-import { catching } from "@isthmus/wire/internal";
+import { catching, checkIsOptions } from "@isthmus/wire/internal";
 import type { ClusterNode } from "./node-hooks.ts";
 
 type Target = Pid | { readonly name: Atom; readonly node: Atom };
@@ -76,6 +76,12 @@ const ERROR = atom("error");
  * @throws IsthmusError `NAME_TAKEN`, `NODE_CLOSED`, `PROCESS_LIMIT`
  */
 export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptions = {}): ClusterEvents {
+  checkIsOptions(
+    options,
+    "The options of serveClusterEvents",
+    '{ name: "Cluster.Events" }',
+    "STRATEGY_OPTIONS_INVALID",
+  );
   const { name = "Cluster.Events", limit = 10_000 } = options;
   const logger = boundedLogger(options.logger ?? silentLogger, systemClock);
   const self = atom(node.name);

@@ -1,0 +1,17 @@
+import { IsthmusError } from "./errors.ts";
+
+/**
+ * Refuses a value that plain JavaScript has passed in place of an options object. Reading options from it
+ * would silently give the defaults. The message leaves out the value, which may be a cookie.
+ * @throws IsthmusError with `code`
+ */
+export function checkIsOptions(given: unknown, what: string, example: string, code = "OPTION_INVALID"): void {
+  const type = Array.isArray(given) ? "array" : typeof given;
+  // A boolean only turns a feature on or off, as in `listen: true`.
+  if (type === "object" || type === "undefined" || type === "boolean") return;
+
+  throw new IsthmusError(
+    code,
+    `${what} must be an object such as ${example}, but the value's type is ${type}.`,
+  );
+}
