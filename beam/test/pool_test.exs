@@ -262,6 +262,34 @@ defmodule Isthmus.PoolTest do
       assert_receive {@exit, %{pause_ms: 100}, _}
     end
 
+    for limit <- [[max_calls: 10], [max_memory: 512]] do
+      @tag :tmp_dir
+      test "overlap: false starts a successor only after the exit, with #{inspect(limit)}", %{group: group} = context do
+        script = "test -f pid && kill -0 $(cat pid) && touch overlapped; echo $$ > pid; exec node '#{path()}'"
+        start(context, 1, [command: ["sh", "-c", script], cd: context.tmp_dir, overlap: false] ++ unquote(limit))
+        slow = async(group, :wait)
+        noted(context, "waiting")
+        first = Worker.call(group, :pid, @long)
+        successor = Task.async(fn -> until(fn -> Worker.call(group, :pid, @long) != first end) end)
+
+        assert Task.yield(successor, 300) == nil
+        release(context)
+        assert [{:ok, _}, true] = Task.await_many([slow, successor], @long)
+        refute File.exists?(Path.join(context.tmp_dir, "overlapped"))
+      end
+    end
+
+    test "a call that a stopping pool drops does not wait for its timeout", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}), shutdown: 200)
+      async(group, :wait)
+      noted(context, "waiting")
+      dropped = async(group, :pid, :infinity)
+      queued(group, 1)
+
+      stop_supervised!(1)
+      assert {:error, %{reason: {:not_started, :no_workers}}} = Task.await(dropped, @long)
+    end
+
     test "a max_memory that a fresh program exceeds gets one warning", %{group: group} = context do
       log =
         capture_log([level: :warning], fn ->

@@ -45,16 +45,20 @@ defmodule Isthmus.Worker do
       at once.
     * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
       of `@isthmus/client`, and does not count the program's child processes.
+    * `overlap: false` lets a program finish its calls and exit before its successor starts. Use it for a program that
+      holds a fixed port or a lock. New calls wait meanwhile, unless another program is free.
     * `:json_library` is the default of that option for calls.
 
-  For `:max_calls` and `:max_memory`, a program goes on serving until its successor is ready. A quarter of the pool,
-  rounded up, is replaced in this way at a time, so leave memory for that many more programs. A program that exceeds
-  `:max_memory` stops taking calls anyway after 30 seconds or three failed starts, and at once with version 0.6 of the
-  client. After a change to the files in `:watch`, the old programs get no more calls.
+  For `:max_calls` and `:max_memory`, a program by default goes on serving until its successor is ready. A quarter of
+  the pool, rounded up, is replaced in this way at a time, so leave memory for that many more programs, and for what
+  the old ones leak meanwhile. A program that exceeds `:max_memory` stops taking calls anyway after 30 seconds or three
+  failed starts, and at once with version 0.6 of the client. After a change to the files in `:watch`, the old programs
+  get no more calls.
 
   A replaced program finishes its calls and streams, however long they take, and then gets SIGTERM. When the pool stops,
-  a program that still has calls gets SIGTERM after half of `:shutdown`, and the calls that are still queued do not run.
-  With `:infinity`, it gets SIGTERM after five seconds, or later if the queue is still getting shorter.
+  a program that still has calls gets SIGTERM after half of `:shutdown`, and the calls that are still queued then fail
+  with `{:not_started, :no_workers}`. With `:infinity`, that happens after five seconds, or later if the queue is still
+  getting shorter.
 
   ## Failures
 
@@ -898,7 +902,8 @@ defmodule Isthmus.Worker.Options do
     watch: [],
     await: false,
     max_calls: :infinity,
-    max_memory: :infinity
+    max_memory: :infinity,
+    overlap: true
   ]
   @levels [:debug, :info, :notice, :warning, :error, :critical, :alert, :emergency]
 
@@ -947,6 +952,7 @@ defmodule Isthmus.Worker.Options do
   defp rule(:log_level, level), do: {level in [false | @levels], "a level of Logger, or false"}
   defp rule(:await, ms), do: {ms in [false, :infinity] or positive?(ms), "a number of milliseconds, :infinity or false"}
   defp rule(:json_library, module), do: {is_atom(module), "a module"}
+  defp rule(:overlap, flag), do: {is_boolean(flag), "true or false"}
   defp rule(:id, _id), do: {true, "any term"}
   defp rule(name, count) when name in [:pool_size, :window], do: {positive?(count), "a positive integer"}
 
@@ -1226,7 +1232,7 @@ defmodule Isthmus.Worker.Pool do
     if options.shutdown != :infinity, do: Process.send_after(self(), :give_up, options.shutdown)
 
     state = %{put_in(state.starts.slots, %{}) | stopping?: true}
-    state = run_until(state, &(Queue.size(&1.queue) == 0 or Roster.ready(&1.roster) == []))
+    state = run_until(state, &(Queue.size(&1.queue) == 0))
     run_until(retire_all(state, :shutdown), &(&1.roster == %{}))
   end
 
@@ -1237,6 +1243,9 @@ defmodule Isthmus.Worker.Pool do
   end
 
   defp run_until(state, done?) do
+    # A stopping pool starts no programs, so once none is ready, the queued calls will never run.
+    state = if Roster.ready(state.roster) == [], do: fail_queue(state, "The pool has been stopped"), else: state
+
     if done?.(state) do
       state
     else
@@ -1291,8 +1300,12 @@ defmodule Isthmus.Worker.Pool do
   end
 
   defp handle({:timeout, timer, :start}, state) when is_map_key(state.starts.slots, timer) do
-    {program, starts} = Starts.start(state.starts, timer)
-    %{state | starts: starts, roster: Roster.add(state.roster, program)}
+    if state.options.overlap or map_size(state.roster) < state.options.pool_size do
+      {program, starts} = Starts.start(state.starts, timer)
+      %{state | starts: starts, roster: Roster.add(state.roster, program)}
+    else
+      %{state | starts: Starts.postpone(state.starts, timer, @poll_ms)}
+    end
   end
 
   # Looking for callers that have exited is cheaper than a monitor for each call.
@@ -1349,6 +1362,7 @@ defmodule Isthmus.Worker.Pool do
   defp reported({:ready, _capacity}, _retired, state), do: state
   defp reported(:asks, program, state), do: %{state | roster: Roster.ask(state.roster, program)}
   defp reported({:draining, why}, program, state), do: leave(state, program, Starts.replace(state.starts, program, why))
+  defp reported({:due, why}, program, %{options: %{overlap: false}} = state), do: retire(state, program, why)
   defp reported({:due, why}, program, state), do: %{state | starts: Starts.due(state.starts, program, why)}
 
   # A predecessor that leaks must not wait for a successor that cannot start.
@@ -1412,7 +1426,7 @@ defmodule Isthmus.Worker.Pool do
 
     case max - early - state.roster[program].count do
       0 -> retire(state, program, :max_calls)
-      ^tenth -> reported({:due, :max_calls}, program, state)
+      ^tenth when state.options.overlap -> reported({:due, :max_calls}, program, state)
       _calls_left -> state
     end
   end
@@ -1457,13 +1471,15 @@ defmodule Isthmus.Worker.Pool do
 
   defp fail_waiting(state) do
     case answer(:health, state) do
-      {:broken, failure} ->
-        for call <- Queue.calls(state.queue), do: fail(state, call, {:"$no_workers", failure})
-        %{state | queue: Queue.new()}
-
-      _ ->
-        state
+      {:broken, failure} -> fail_queue(state, failure)
+      _ -> state
     end
+  end
+
+  @spec fail_queue(map, String.t() | nil) :: map
+  defp fail_queue(state, cause) do
+    for call <- Queue.calls(state.queue), do: fail(state, call, {:"$no_workers", cause})
+    %{state | queue: Queue.new()}
   end
 
   defp retire_all(state, why), do: Enum.reduce(Map.keys(state.roster), state, &retire(&2, &1, why))
@@ -2101,6 +2117,7 @@ defmodule Isthmus.Worker.Starts do
   #
   # A program that nears `:max_calls` or exceeds `:max_memory` is due. When its turn comes, it gives its slot
   # to a successor, and goes on serving as that slot's predecessor until the successor is ready.
+  # With `overlap: false`, no program becomes due, and the pool postpones a start until the old program has exited.
   require Logger
 
   alias Isthmus.Worker.{Optional, Options, Program}
@@ -2132,6 +2149,13 @@ defmodule Isthmus.Worker.Starts do
     {slot, starts} = pop_in(starts.slots[timer])
     {:ok, program} = Program.start_link(starts.options, slot.limit)
     {program, put_in(starts.slots[program], %{slot | since: now()})}
+  end
+
+  @doc "Puts off a start whose timer has fired."
+  @spec postpone(t, reference, pos_integer) :: t
+  def postpone(starts, timer, ms) do
+    {slot, starts} = pop_in(starts.slots[timer])
+    schedule(starts, slot, ms)
   end
 
   @doc "The program has called `serve`. If that took long, its successor will need as much time."

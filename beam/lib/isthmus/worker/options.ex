@@ -10,7 +10,8 @@ defmodule Isthmus.Worker.Options do
     watch: [],
     await: false,
     max_calls: :infinity,
-    max_memory: :infinity
+    max_memory: :infinity,
+    overlap: true
   ]
   @levels [:debug, :info, :notice, :warning, :error, :critical, :alert, :emergency]
 
@@ -59,6 +60,7 @@ defmodule Isthmus.Worker.Options do
   defp rule(:log_level, level), do: {level in [false | @levels], "a level of Logger, or false"}
   defp rule(:await, ms), do: {ms in [false, :infinity] or positive?(ms), "a number of milliseconds, :infinity or false"}
   defp rule(:json_library, module), do: {is_atom(module), "a module"}
+  defp rule(:overlap, flag), do: {is_boolean(flag), "true or false"}
   defp rule(:id, _id), do: {true, "any term"}
   defp rule(name, count) when name in [:pool_size, :window], do: {positive?(count), "a positive integer"}
 
