@@ -1,6 +1,9 @@
+import { atom } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { explained } from "../../src/calls/explained.ts";
 import { RetryPacer } from "../../src/subscriptions/retry-pacer.ts";
+import { RetryPacers } from "../../src/subscriptions/retry-pacers.ts";
 import { type Gap, Subscription } from "../../src/subscriptions/subscription.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
@@ -81,24 +84,19 @@ it("only a limit slows the retries down, and not for ever", () => {
   expect(turnsInOneSecond(pacer)).toBeCloseTo(50, -0.5);
 });
 
-it.each([
-  { code: "NO_NODE", isPaused: false, turns: 1 },
-  { code: "NO_PROCESS", isPaused: false, turns: 1 },
-  { code: "NO_NODE", isPaused: true, turns: 0 },
-  { code: "CALL_TIMEOUT", isPaused: false, turns: 0 },
-])(
-  "a retry that fails with $code passes on $turns turns (paused: $isPaused)",
-  ({ code, isPaused, turns }) => {
-    const pacer = new RetryPacer();
-    const onTurn = vi.fn();
-    for (let i = 0; i < 10; i++) pacer.enqueue(() => onTurn());
-    if (isPaused) pacer.failed(LIMIT);
-    onTurn.mockClear();
+it("a limit slows only the retries of its own function, and a request that is too large slows none", () => {
+  const pacers = new RetryPacers();
+  const failure = (error: Error, operation: string): unknown =>
+    explained(error, { kind: "function", to: atom("app"), operation, sent: [] }, false);
+  const tooLarge = new IsthmusError("LIMIT_REACHED", "Too large.", { context: { isTooLarge: true } });
 
-    pacer.failed(new IsthmusError(code, "It failed."));
-    expect(onTurn).toHaveBeenCalledTimes(turns);
-  },
-);
+  for (const error of [failure(LIMIT, "slow/1"), failure(tooLarge, "quick/1")])
+    pacers.after(error).failed(error);
+  vi.advanceTimersByTime(250);
+
+  expect(turnsInOneSecond(pacers.after(failure(LIMIT, "slow/1")))).toBeCloseTo(25, -0.5);
+  expect(turnsInOneSecond(pacers.after(failure(LIMIT, "quick/1")))).toBeCloseTo(50, -0.5);
+});
 
 it("a subscription reloads at once, queues only to retry, and leaves the queue when it ends", async () => {
   vi.useRealTimers();
@@ -111,7 +109,7 @@ it("a subscription reloads at once, queues only to retry, and leaves the queue w
       return { stop() {}, async ready() {} };
     },
     async (event) => event,
-    { onGap, pacer: pacer as never },
+    { onGap, pacers: { after: () => pacer } as never },
   );
 
   const next = subscription.next();

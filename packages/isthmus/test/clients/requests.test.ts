@@ -56,6 +56,18 @@ describe.each(Object.entries(REQUESTS))("%s", (_title, request) => {
     expect(await outcome(request(client, new Array(20_000).fill(atom("other"))))).toContain("permanent");
   });
 
+  it.each([
+    {
+      routes: routesTo("shop*").map((route) => ({ ...route, maxBytes: 1000 })),
+      groups: [toShop({ maxBytes: 1000 })],
+    },
+    { web: { untrusted: true, maxBytes: 1000 } },
+  ])("is told that it is too large (%#)", async (changes) => {
+    const { client } = await startScene(changes);
+    const error = await request(client, "x".repeat(2000)).catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: "LIMIT_REACHED", context: { isTooLarge: true } });
+  });
+
   it("is not tried elsewhere after a limit or a denial", async () => {
     const limited = routesTo("shop*").map((route) => ({ ...route, maxBytes: 1000 }));
     const { scene, requests } = await startScene({ routes: limited, groups: [toShop({ maxBytes: 1000 })] });
