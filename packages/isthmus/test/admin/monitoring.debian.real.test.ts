@@ -66,7 +66,7 @@ it("rules and dashboard use only metrics and labels that the bridge has", async 
     for (const [, name, matchers = ""] of used) {
       expect(labels.has(name!), `${name} in ${file}`).toBe(true);
       for (const [, label] of matchers.matchAll(/(\w+)\\?!?=/g))
-        expect(["instance", "job", ...labels.get(name!)!]).toContain(label);
+        expect(["instance", "job", "exported_cluster", ...labels.get(name!)!]).toContain(label);
     }
   }
 });

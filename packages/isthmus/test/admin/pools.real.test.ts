@@ -87,6 +87,15 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     });
   });
 
+  it("blame the calling cluster when it stops, and the route while any bridge reaches that cluster", () => {
+    const alone = { [ROUTE]: "0x30", [CONNECTIONS]: "0x30" };
+    const away = alert("IsthmusClusterAway", "critical");
+    check([alone], { [FIRING]: away });
+    check([alone, { [ROUTE]: "0x30" }], {
+      [FIRING]: { ...away, ...alert("IsthmusRouteUnserved", "critical") },
+    });
+  });
+
   it("raise only a warning for a held bridge, even if it has a new route or misses a cluster", () => {
     const held = {
       [HELD]: "1x30",

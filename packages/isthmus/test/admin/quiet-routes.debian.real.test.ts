@@ -1,0 +1,52 @@
+// Where the alerts about calls draw their lines. test/strict/incidents.test.ts gives them real metrics.
+import { expect, it } from "vitest";
+import { firedAlerts, parseScrape, repeated } from "../../../../test/support/alerts.ts";
+
+const scrape = (...lines: string[]) => parseScrape(["isthmus_build_info 1", ...lines].join("\n"));
+const denied = (name: string, reason: string, count = 1) =>
+  scrape(`isthmus_denied_total{cluster="shop",name="${name}",reason="${reason}"} ${count}`);
+const calls = (name: string, failed: number, answered: number) =>
+  scrape(
+    `isthmus_call_failures_total{name="${name}"} ${failed}`,
+    `isthmus_call_duration_seconds_count{name="${name}"} ${answered}`,
+  );
+const slow = (count: number) =>
+  scrape(
+    ...["1", "5", "+Inf"].map(
+      (le) => `isthmus_call_duration_seconds_bucket{le="${le}"} ${le === "1" ? 0 : count}`,
+    ),
+  );
+
+const STEADY = [
+  ["a denial", "IsthmusSignalsDenied", scrape(), denied("api:run/1", "strict boundary")],
+  ["a denial by a rule", "IsthmusSignalsDenied", scrape(), denied("api:*", "denied")],
+  ["a denial of a rule's function", "IsthmusSignalsDenied", scrape(), denied("(rpc)", "strict boundary")],
+  ["a failure", "IsthmusCallsFail", calls("api:run/1", 0, 0), calls("api:run/1", 1, 1)],
+  ["a failure under a busy pattern", "IsthmusCallsFail", calls("api:*", 0, 0), calls("api:*", 1, 1000)],
+  ["a slow call", "IsthmusCallsSlow", slow(0), slow(1)],
+] as const;
+
+it.each(STEADY)(
+  "%s each minute fires %s within 15 minutes, also among ten bridges",
+  (_, alert, before, after) => {
+    for (const bridges of [1, 10]) expect(firedAlerts(repeated(before, after, { bridges }))).toEqual([alert]);
+  },
+);
+
+it.each(STEADY)("%s fires no %s if it happens once", (_, _alert, before, after) => {
+  expect(firedAlerts([[before, before, ...Array(20).fill(after)]])).toEqual([]);
+});
+
+it.each([
+  ["refusals by rate", "api:run/1", "more than rate"],
+  ["calls to functions that nothing exports", "(rpc)", "denied"],
+  ["calls to names that nothing exports", "(other)", "no route"],
+])("%s fire an alert only above one a second", (_, name, reason) => {
+  const perMinute = (count: number) =>
+    firedAlerts(repeated(scrape(), denied(name, reason, count), { bridges: 1 }));
+  expect([perMinute(50), perMinute(70)]).toEqual([[], ["IsthmusSignalsDenied"]]);
+});
+
+it("a busy function may fail now and then", () => {
+  expect(firedAlerts(repeated(calls("api:run/1", 0, 0), calls("api:run/1", 1, 1000)))).toEqual([]);
+});

@@ -1,0 +1,122 @@
+// Alerts that fire during an ordinary deployment get switched off. Each scrape here stands for one minute.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { DOWN, firedAlerts, parseScrape, type Scrape } from "../support/alerts.ts";
+import type { Beam } from "../support/beam.ts";
+import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
+import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
+import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { root } from "../support/pages.ts";
+
+const SOON = { timeout: 60_000, interval: 100 };
+const NODES = ["billing1", "billing2", "shop1", "shop2"];
+const BRIDGES = ["a", "b"];
+
+const nodes = new Map<string, Beam>();
+const bridges = new Map<string, RunningBridge>();
+let commands: BridgeCommands;
+let epmd: Epmd;
+
+const nodesOf = (cluster: string) => [...nodes.values()].filter(({ node }) => node.startsWith(cluster));
+
+async function startNode(name: string): Promise<void> {
+  const cluster = name.slice(0, -1);
+  const file = cluster === "billing" ? "test/strict/billing.exs" : "beam/lib/isthmus/pool.ex";
+  const options = { name: `${name}@127.0.0.1`, cookie: `cookie_of_${cluster}`, epmdPort: epmd.port };
+  nodes.set(name, await startElixirBeam(options, [root + file]));
+}
+
+async function stopNode(name: string): Promise<void> {
+  await nodes.get(name)!.stop();
+  nodes.delete(name);
+}
+
+async function startBridge(name: string): Promise<void> {
+  const cluster = (id: string) => `
+  ${id}:
+    node: \${INSTANCE}_in_${id}@127.0.0.1
+    cookie: cookie_of_${id}
+    listen: { host: 127.0.0.1 }
+    epmd: { port: ${epmd.port} }
+    discovery: { hosts: [${id}1@127.0.0.1, ${id}2@127.0.0.1] }`;
+  const file = `boundary: strict
+pool: {}
+admin: { listen: { port: 0 } }
+clusters:${cluster("shop")}${cluster("billing")}
+routes:
+  - { from: shop, to: billing, nodes: "billing*", function: Billing.Api.hello/0, balance: least_busy }
+`;
+  bridges.set(name, await commands.run(`${name}.yaml`, file, { INSTANCE: name }));
+}
+
+async function stopBridge(name: string): Promise<void> {
+  bridges.get(name)!.signal("SIGTERM");
+  await bridges.get(name)!.ended;
+  bridges.delete(name);
+}
+
+/** A state that passes in a moment must not be stretched to a minute. */
+async function settled(): Promise<void> {
+  const seenBy = async (bridge: RunningBridge) => {
+    const { clusters, targets } = JSON.parse((await bridge.get("/status")).text).bridge ?? {};
+    return [clusters?.[0].connected.length, targets?.[0].nodes.filter(({ state }) => state === "up").length];
+  };
+  const running = ["shop", "billing"].map((cluster) => nodesOf(cluster).length);
+  for (const bridge of bridges.values()) await expect.poll(() => seenBy(bridge), SOON).toEqual(running);
+
+  const listed = "length(Isthmus.Pool.bridges({:function, Billing.Api, :hello, 0}))";
+  for (const shop of nodesOf("shop"))
+    await expect.poll(() => elixir(shop, listed), SOON).toBe(String(bridges.size));
+}
+
+/** Adds minutes to each bridge's recording. In each of them, every calling node makes one call. */
+async function record(pool: Scrape[][], minutes: number): Promise<void> {
+  await settled();
+  for (let left = minutes; left > 0; left--) {
+    for (const shop of nodesOf("shop"))
+      expect(await elixir(shop, "Isthmus.Pool.call(Billing.Api, :hello, [], 60_000)")).toBe(":hello");
+
+    for (const [i, name] of BRIDGES.entries()) {
+      const answer = await bridges.get(name)?.get("/metrics");
+      pool[i].push(answer === undefined ? DOWN : parseScrape(answer.text));
+    }
+  }
+}
+
+beforeAll(async () => {
+  commands = new BridgeCommands();
+  epmd = await startEpmd();
+  await Promise.all(NODES.map(startNode));
+  await Promise.all(BRIDGES.map(startBridge));
+}, 240_000);
+
+afterAll(async () => {
+  await commands.stop();
+  for (const node of nodes.values()) await node.stop();
+  await epmd.stop();
+});
+
+it("an hour with rolling deployments of both applications and the bridges fires nothing", async () => {
+  const pool = BRIDGES.map(() => []);
+  await record(pool, 20);
+
+  for (const [names, stop, start] of [
+    [NODES, stopNode, startNode],
+    [BRIDGES, stopBridge, startBridge],
+  ] as const)
+    for (const name of names) {
+      await stop(name);
+      await record(pool, 1);
+      await start(name);
+      await record(pool, 1);
+    }
+
+  await record(pool, 29);
+  expect(firedAlerts(pool)).toEqual([]);
+}, 240_000);
+
+it("when the calling cluster stops, no alert blames the serving one", async () => {
+  const pool = BRIDGES.map(() => []);
+  await Promise.all(["shop1", "shop2"].map(stopNode));
+  await record(pool, 16);
+  expect(firedAlerts(pool)).toEqual(["IsthmusClusterAway", "IsthmusNodeMissing"]);
+});

@@ -1,0 +1,73 @@
+// Plays the metrics of bridges to the shipped alert rules, with promtool.
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { root } from "./pages.ts";
+
+/** The value of each series of one bridge. */
+export type Scrape = ReadonlyMap<string, number>;
+/** One bridge's scrape for each minute. */
+export type Recording = readonly Scrape[];
+
+export const DOWN: Scrape = new Map([["up", 0]]);
+const COUNTER = /^\w+_(total|count|sum|bucket)(\{|$)/;
+
+/** Leaves out the metrics of Node.js, which say only how busy the test's machine is. */
+export function parseScrape(text: string): Scrape {
+  const samples = Array.from(
+    text.matchAll(/^(isthmus_.*) (\S+)$/gm),
+    ([, series, value]) => [series!, Number(value)] as const,
+  );
+  return new Map([["up", 1], ...samples]);
+}
+
+/** Repeats what has happened between two scrapes once a minute, on each bridge of a pool in turn. */
+export function repeated(before: Scrape, after: Scrape, { bridges = 3, minutes = 15 } = {}): Recording[] {
+  const afterTimes = (times: number): Scrape => {
+    const scrape = new Map(after);
+    for (const [series, value] of after) {
+      if (!COUNTER.test(series)) continue;
+
+      const start = before.get(series) ?? 0;
+      if (times === 0 && !before.has(series)) scrape.delete(series);
+      else scrape.set(series, start + times * (value - start));
+    }
+    return scrape;
+  };
+
+  return Array.from({ length: bridges }, (_, bridge) =>
+    Array.from({ length: minutes + 1 }, (_, minute) => afterTimes(Math.ceil((minute - bridge) / bridges))),
+  );
+}
+
+/** The sorted names of the alerts that fire at any time. */
+export function firedAlerts(pool: readonly Recording[]): string[] {
+  const time = `${pool[0]!.length - 1}m`;
+  const expr = `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${time}]))`;
+  // promtool can only compare, so we expect nothing and read the alerts from its complaint.
+  const test = {
+    interval: "1m",
+    input_series: pool.flatMap(seriesOf),
+    promql_expr_test: [{ expr, eval_time: time, exp_samples: [] }],
+  };
+
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-"));
+  const file = join(folder, "test.yaml");
+  const rules = `${root}packages/isthmus/monitoring/alerts.yaml`;
+  writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: "30s", tests: [test] }));
+  const { status, stdout, stderr, error } = spawnSync("promtool", ["test", "rules", file]);
+  rmSync(folder, { recursive: true });
+
+  const names = Array.from(`${stdout}${stderr}`.matchAll(/\{alertname="(\w+)"\}/g), ([, name]) => name!);
+  if (status !== 0 && names.length === 0) throw error ?? new Error(`promtool failed: ${stdout}${stderr}`);
+  return names.sort();
+}
+
+function seriesOf(recording: Recording, bridge: number): { series: string; values: string }[] {
+  const names = new Set(recording.flatMap((scrape) => [...scrape.keys()]));
+  return Array.from(names, (name) => ({
+    series: (name.includes("{") ? name : `${name}{}`).replace("{", `{job="isthmus",instance="${bridge}",`),
+    values: recording.map((scrape) => scrape.get(name)?.toFixed(3) ?? "stale").join(" "),
+  }));
+}
