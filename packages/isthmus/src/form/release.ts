@@ -5,6 +5,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { ownLongHost } from "@isthmus/epmd-client/internal";
 import type { Environment } from "@isthmus/strategies";
+import { isIsthmusError, isNodeName, parseNodeName } from "@isthmus/wire";
 
 /**
  * Adds the release start script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release, nothing changes.
@@ -39,6 +40,20 @@ function readReleaseCookie(root: string): string | undefined {
 export function releaseHost({ RELEASE_DISTRIBUTION: kind }: Environment): string | undefined {
   if (kind === "name") return ownLongHost();
   return kind === "none" ? undefined : hostname().split(".")[0];
+}
+
+/**
+ * A BEAM takes its host from the resolver, which may know this machine as `localhost`. So if the host was our
+ * guess, and a node with the same name before the `@` has answered there, this returns that node's name.
+ */
+export function correctedName(
+  { name, isHostGuessed }: { readonly name: string; readonly isHostGuessed?: boolean },
+  error: unknown,
+): string | undefined {
+  if (!isHostGuessed || !isIsthmusError(error) || error.code !== "HANDSHAKE_NAME_MISMATCH") return undefined;
+
+  const found = String(error.context["found"]);
+  return isNodeName(found) && parseNodeName(found).name === parseNodeName(name).name ? found : undefined;
 }
 
 /**
