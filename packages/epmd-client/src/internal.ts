@@ -7,5 +7,5 @@ export { connectToHost } from "./connect-to-host.ts";
 export { isDomainName, readSearchList, type SearchList, searchNames } from "./domain-name.ts";
 export { EPMD_ERRORS } from "./errors.ts";
 export { ownLongHost } from "./host-files.ts";
-export { addressesOf, lookupHost, lookupUntil } from "./host-lookup.ts";
+export { addressesOf, isOwnHost, lookupHost, lookupUntil } from "./host-lookup.ts";
 export { EPMD_LOG } from "./log-messages.ts";

@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream";
 import { connectTls, type HandshakeOutcome, type LocalSide, runInitiator } from "@isthmus/dist-handshake";
 import { type NodeResolver, staticResolver } from "@isthmus/epmd-client";
-import { type Clock, parseNodeName } from "@isthmus/wire";
+import { type Clock, IsthmusError, isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { openSocket } from "../net/socket.ts";
 import type { NodeTls } from "./options.ts";
 
@@ -44,6 +44,8 @@ export interface Dialled {
   readonly outcome: HandshakeOutcome;
   /** Bytes that arrived after the last handshake message. */
   readonly rest: Buffer;
+  /** The host name or address that was dialed, if the stream is a socket of ours. */
+  readonly host?: string | undefined;
 }
 
 /** How the caller controls one connection attempt. */
@@ -85,9 +87,13 @@ export async function dialNode(
       signal,
       clock,
     });
-    return { stream, outcome, rest };
+    return { stream, outcome, rest, host };
   } catch (error) {
     socket.destroy();
-    throw error;
+    if (!isIsthmusError(error) || signal.aborted) throw error;
+
+    // The handshake sees only a stream, so its errors do not say where that leads.
+    const { code, message, cause, context } = error;
+    throw new IsthmusError(code, message, { cause, context: { ...context, dialed: `${host}:${port}` } });
   }
 }
