@@ -138,7 +138,8 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const trace: Passed[] = [];
   decide(plan, question, trace);
   const isTrusted = plan.rules.isTrusted(from, to);
-  const reason = isTrusted ? "the clusters have trust: full, which no rule can restrict" : DEFAULTS[rule.id];
+  const ofDefault = Object.hasOwn(DEFAULTS, rule.id) ? DEFAULTS[rule.id] : undefined;
+  const reason = isTrusted ? "the clusters have trust: full, which no rule can restrict" : ofDefault;
   const lines = [`${rule.id} decides${reason === undefined ? "" : `: ${reason}`}`];
   if (question.operation === OPERATION.CALL && !rule.has(OPERATION.CALL))
     lines.push("the rule denies monitor, and every call starts with a monitor");

@@ -11,7 +11,7 @@ export function keptClusters(before: Plan, next: Plan): Set<string> {
 
 /** The options of a cluster that cannot change without restarting the bridge's node. */
 function fixedPart({ options, joined }: Plan, id: string): unknown {
-  const cluster = options.clusters[id];
+  const cluster = Object.hasOwn(options.clusters, id) ? options.clusters[id] : undefined;
   if (cluster === undefined) return undefined;
   return isRemote(cluster) ? joined.find((one) => one.id === id) : fixedOptions(cluster);
 }

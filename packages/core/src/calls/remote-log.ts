@@ -26,7 +26,7 @@ const LEVELS: Readonly<Record<string, keyof Logger>> = {
 export function logRemoteEvent(logger: Logger, node: string, message: Term): boolean {
   if (!(message instanceof Tuple) || message.elements[0] !== LOG) return false;
   const [, level, event, second] = message.elements as readonly Term[];
-  const known = level instanceof Atom ? LEVELS[level.text] : undefined;
+  const known = level instanceof Atom && Object.hasOwn(LEVELS, level.text) ? LEVELS[level.text] : undefined;
   if (known === undefined || event === undefined || second === undefined || message.size > 5) return false;
   const text = message.size === 5 ? formatted(event, second) : eventText(event);
   write(logger[known], node, text, message.elements.at(-1) as Term);

@@ -150,7 +150,8 @@ function exceptionText(term: Term, printer: Printer): string | undefined {
 function errorText(term: Term, calls: readonly Tuple[], printer: Printer): string | undefined {
   if (!calls.some(({ elements }) => isElixir(elements[0]))) return undefined;
   const [reason, value] = term instanceof Tuple ? term.elements : [term];
-  const text = reason instanceof Atom ? EXCEPTIONS[reason.text] : undefined;
+  const text =
+    reason instanceof Atom && Object.hasOwn(EXCEPTIONS, reason.text) ? EXCEPTIONS[reason.text] : undefined;
   return (
     text &&
     `** ${text.replace("?", () => (value === undefined ? functionOf(calls[0] as Tuple) : printer.elixir(value)))}`

@@ -50,7 +50,8 @@ export function expandVariables(
       fail();
       return text;
     }
-    const value = env[name] || (otherwise && expandVariables(otherwise, env, fail, nesting + 1));
+    const given = Object.hasOwn(env, name) ? env[name] : undefined;
+    const value = given || (otherwise && expandVariables(otherwise, env, fail, nesting + 1));
     if (value === undefined) fail(name);
     expanded += text.slice(done, at) + (value ?? text.slice(at, end + 1));
     done = end + 1;

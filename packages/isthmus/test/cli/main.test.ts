@@ -14,6 +14,12 @@ describe("the CLI", () => {
     }
   });
 
+  it.each(["top", "tap"])("%s says that it uses only one --url", async (name) => {
+    const urls = ["--url", "http://127.0.0.1:4391", "--url", "http://127.0.0.1:4392"];
+    const { stderr } = await isthmus([name, ...urls, "--help"]);
+    expect(stderr).toContain("uses only one --url, so it ignores http://127.0.0.1:4391");
+  });
+
   it("prints its help", async () => {
     const { status, stdout, stderr } = await isthmus(["--help"]);
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });

@@ -163,3 +163,39 @@ describe("advice about an unknown key", () => {
     expect(await refusalOf(parse(CLUSTERS + line))).toContain(advice);
   });
 });
+
+describe("a slip in a cluster", () => {
+  const misread = async (keys: string) => {
+    const text = CLUSTERS.replace("cookie: shop-cookie-12345", keys);
+    return await warningsOf(text, { hasFile: (path) => path.endsWith("/the-shop-cookie") });
+  };
+  const listing = (host: string) =>
+    `cookie: shop-cookie-12345, discovery: { hosts: [shop@10.0.0.1, "${host}"] }`;
+
+  it.each([
+    [listing("worker*@10.0.0.2"), /hosts\[1\] is a pattern/],
+    [listing("shop@10.0.0.2:9100"), /hosts\[1\] ends in a port/],
+    [listing("shop@[fd00::2]:9100"), /hosts\[1\] ends in a port/],
+    ["cookie: billing.cookie", /cookie looks like the name of a file/],
+    ["cookie: the-shop-cookie", /cookie looks like the name of a file/],
+  ])("gets a warning: %s", async (keys, warning) => {
+    expect(await misread(keys)).toMatch(warning);
+  });
+
+  it("is not seen in an IPv6 address", async () => {
+    expect(await misread(listing("shop@fd00::2:9100"))).not.toContain("port");
+  });
+});
+
+describe.each(["constructor", "toString"])("%s, which every object of JavaScript has,", (word) => {
+  const route = (called: string) =>
+    `${CLUSTERS}routes:\n  - { from: shop, to: billing, nodes: "b*", function: "${called}" }\n`;
+
+  it("can be a module", async () => {
+    expect((await parse(route(`${word}:new/1`))).routes).toHaveLength(1);
+  });
+
+  it("is no environment variable", async () => {
+    await expect(parse(route(`api:\${${word}}/1`))).rejects.toThrow(/not set/);
+  });
+});
