@@ -89,7 +89,7 @@ export class ReplyReader<T> {
     if (this.#length > this.#maxBytes || (this.#need > this.#maxBytes && this.#need !== Infinity)) {
       throw epmdError(
         "EPMD_REPLY_TOO_LARGE",
-        `epmd's reply is larger than ${this.#maxBytes} bytes. Raise maxReplyBytes if epmd really has that many nodes registered.`,
+        `epmd's reply is larger than ${this.#maxBytes} bytes. Check that the program on this port is epmd.`,
         { context: { limit: this.#maxBytes } },
       );
     }

@@ -23,6 +23,8 @@ export interface IsolationWatchContext {
   readonly remoteClusterOf: (node: string) => string | undefined;
   /** Called when a direct connection is found or ends, once for each of its two nodes. */
   readonly onChange: (cluster: Router, node: Atom) => void;
+  /** Called with the peers that a node has listed, except those of other clusters. */
+  readonly onPeers: (cluster: Router, node: Atom, peers: readonly Atom[]) => void;
   readonly logger: Logger;
   readonly rounds: Rounds;
 }
@@ -81,7 +83,7 @@ export class IsolationWatch {
   };
 
   async #ask(cluster: Router, node: Atom): Promise<void> {
-    const { clusters, remoteClusterOf } = this.#context;
+    const { clusters, remoteClusterOf, onPeers } = this.#context;
     const peers = await cluster.health.watcher(node)?.nodes();
     if (peers === undefined) return;
     const others = clusters().filter((other) => other !== cluster);
@@ -91,6 +93,9 @@ export class IsolationWatch {
       return to === undefined ? [] : [{ cluster: cluster.id, node: node.text, to, peer: name.text }];
     });
     this.#set(cluster, node, found);
+
+    const own = peers.filter(({ text }) => !found.some(({ peer }) => peer === text));
+    onPeers(cluster, node, own);
   }
 
   /** Reports the connections that `node` has listed twice in a row. */

@@ -132,3 +132,20 @@ describe("a fun in an answer", () => {
     expect(() => reply("deep")).not.toThrow();
   });
 });
+
+it.each([
+  ["{erpc, timeout}", "timeout", "erpc"],
+  ["{exception, undef, []}", "undef", "exception"],
+  ["{exception, {exception, {badmatch, secret}, []}, []}", "badmatch", "exception"],
+  [`{exception, ${KEY_ERROR}, []}`, "KeyError", "exception"],
+  [`{exception, ${BUILT}, []}`, "KeyError", "exception"],
+  [`{exception, ${exception("RuntimeError", "Secret")}, []}`, "RuntimeError", "exception"],
+])("only the log learns the kind of the nested failure %s", (reason, logged, crossing) => {
+  const { failure, arrives } = cross(`{ref, error, ${reason}, []}`);
+  expect(failure.kind).toBe(`error ${logged} in a nested call`);
+  expect(arrives).toBe(shown(`{ref, error, ${crossing}, []}`));
+});
+
+it("the name of an exception cannot forge a line in the caller's log", () => {
+  expect(cross(`{ref, error, ${exception("A\\nB")}, []}`).arrives).toContain("A?B");
+});

@@ -41,10 +41,24 @@ export function describeBridges(answers: readonly BridgeAnswer[]): string {
   });
   const notes = answers.flatMap(notesOf);
   const problems = answered.flatMap(({ url, bridge }) => describeProblems(bridge, `${url}: `));
-  return [[...notes, ...problems].map(printable), table, differences.map(printable)]
+  return [
+    [...notes, ...problems].map(printable),
+    table,
+    [...differences, ...describeBoundaries(answered)].map(printable),
+  ]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join("\n"))
     .join("\n\n");
+}
+
+function describeBoundaries(answered: readonly Answered[]): string[] {
+  const running = answered.flatMap(({ url, bridge }) =>
+    bridge === undefined ? [] : [{ url, boundary: bridge.boundary ?? "standard" }],
+  );
+  const boundaries = [...new Set(running.map(({ boundary }) => boundary))];
+  if (boundaries.length <= 1) return boundaries.map((boundary) => `The boundary is ${boundary}.`);
+
+  return [`The boundaries differ: ${running.map(({ url, boundary }) => `${boundary} (${url})`).join(", ")}.`];
 }
 
 function rowOf(answer: BridgeAnswer): string[] {

@@ -4,7 +4,6 @@
 import type { BridgeStatus, CallProblem, ClusterStatus } from "@isthmus/bridge";
 import { explainCall, explainDenial } from "../../console/causes.js";
 import { ago, counted, merged, readable, times } from "../../console/rates.js";
-import { errorFacts } from "../reference/errors.ts";
 
 type MergedDenial = ReturnType<typeof merged>[number];
 
@@ -19,6 +18,7 @@ export function describeProblems(bridge: BridgeStatus | undefined, prefix = ""):
   if (bridge === undefined) return [];
   return [
     ...section(`${prefix}cannot connect`, limited(bridge.clusters.flatMap(describeUnconnected))),
+    ...section(`${prefix}not found`, bridge.clusters.flatMap(describeUnfound)),
     ...section(`${prefix}in the last 5 minutes`, [...describeRefused(bridge), ...describeCalls(bridge)]),
   ];
 }
@@ -62,20 +62,24 @@ function describeDenial(label: string, denial: MergedDenial): string[] {
 }
 
 function describeUnconnected({ id, topologies }: ClusterStatus): string[][] {
-  return topologies.flatMap(({ topology, nodes, discoveryError }) => {
-    const failed = nodes.flatMap(({ node, state, error }) =>
-      state === "connected" || error === undefined
-        ? []
-        : [entry(id, `${node} (${error})`, explainCode(error))],
-    );
-    if (discoveryError === undefined) return failed;
-    return [entry(id, `discovery ${topology} (${discoveryError})`, explainCode(discoveryError)), ...failed];
-  });
+  // A bridge before 0.8.0 reports only the code.
+  const failure = (what: string, code: string | undefined, reason: string | undefined): string[][] =>
+    code === undefined ? [] : [entry(id, `${what} (${code})`, reason === undefined ? [] : [reason])];
+
+  return topologies.flatMap(({ topology, nodes, discoveryError, discoveryReason }) => [
+    ...failure(`discovery ${topology}`, discoveryError, discoveryReason),
+    ...nodes
+      .filter(({ state }) => state !== "connected")
+      .flatMap(({ node, error, reason }) => failure(node, error, reason)),
+  ]);
 }
 
-function explainCode(code: string): string[] {
-  const [fact] = errorFacts().get(code) ?? [];
-  return fact === undefined ? [] : [`${fact.meaning} ${fact.advice ?? ""}`.trim()];
+function describeUnfound({ id, unfound = [] }: ClusterStatus): string[] {
+  if (unfound.length === 0) return [];
+
+  return entry(id, unfound.join(", "), [
+    `Other nodes of ${id} see these. If they make calls, add them to clusters.${id}.discovery.`,
+  ]);
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -227,6 +227,7 @@ trunk to south (shop billing)
 pool default, 2 bridges
   shop        other bridges: bridge@10.0.0.6; listed on 1 node, 2 seats
 between clusters
+  boundary    standard
   DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, bypassing the bridge
   route       shop -> billing orders: billing1@h (FAILING, 7 of 12 calls failed since the start)
   route       shop -> billing stock: on no connected node
@@ -291,6 +292,7 @@ between clusters
       [""],
       ["The versions differ: 1.2.3 (1 bridge), 1.3.0 (1 bridge)."],
       ["The configurations differ: 9f86d081 (1 bridge), 01234567 (1 bridge)."],
+      ["The boundary is standard."],
     ]);
     expect((await said(() => showPool([first, first], true))).status).toBe(0);
   });

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { describeBridges } from "../../src/cli/describe-bridges.ts";
 import { describeProblems } from "../../src/cli/describe-problems.ts";
 import { describeStatus } from "../../src/cli/describe-status.ts";
 import { RUNNING } from "../admin/sample.ts";
@@ -15,7 +16,7 @@ const statusWith = (parts: object) =>
 it("explains the nodes that cannot connect, and gives each denial its fix", () => {
   const text = describeProblems(RUNNING.bridge).join("\n");
   expect(text).toMatch(/^cannot connect\n {2}shop +discovery hosts \(DNS_FAILED\)/);
-  expect(text).toMatch(/shop3@10.0.0.13 \(EPMD_UNREACHABLE\)\n.*epmd/);
+  expect(text).toMatch(/shop3@10.0.0.13 \(EPMD_UNREACHABLE\)\n.*epmd at 10.0.0.13:4369/);
   expect(text).toContain("It exceeds the rate of policy[0].");
   expect(text).toMatch(/denied +call to ledger from shop1@10.0.0.11, once, 1 min ago.*add under routes:/s);
   expect(text).toMatch(/would deny +call to stock/);
@@ -34,6 +35,29 @@ it("names failed, abandoned and slow calls", () => {
               the caller stopped waiting after 5.0 s
   slow        orders on billing1@h, 3 times, 1 min ago
               the answer took 1.5 s`);
+});
+
+it("notes the nodes that the bridge has not found, and keeps their names on one line", () => {
+  const clusters = [{ ...RUNNING.bridge.clusters[0], unfound: ["a\nb@h", "web@h"] }];
+  expect(statusWith({ clusters })).toContain("not found\n  shop        a\\u000ab@h, web@h\n");
+});
+
+it("shows the boundary, and says which bridge of a pool has another", () => {
+  expect(statusWith({ boundary: "strict" })).toContain("boundary    strict");
+  expect(statusWith({ boundary: undefined })).toContain("boundary    standard");
+
+  const readiness = { ready: true, reasons: [] };
+  const pool = (...boundaries: string[]) =>
+    describeBridges(
+      boundaries.map((boundary, i) => ({
+        ...RUNNING,
+        url: `b${i}`,
+        readiness,
+        bridge: { ...QUIET, boundary },
+      })),
+    );
+  expect(pool("strict", "strict")).toContain("The boundary is strict.");
+  expect(pool("strict", "standard")).toContain("The boundaries differ: strict (b0), standard (b1).");
 });
 
 it("leaves out old denials", () => {

@@ -12,7 +12,7 @@ import type { NodeEvent } from "../events.ts";
 import type { ClusterHooks, Endpoint } from "../strategy.ts";
 import { connectReason, publish } from "../telemetry.ts";
 import type { TopologyNode } from "../topology.ts";
-import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt } from "./dialer.ts";
+import { Dialer, type DialerEvents, type DialLimit, describeFailure, type FailedAttempt } from "./dialer.ts";
 
 /** A topology that uses connections. */
 export interface ConnectionOwner {
@@ -109,7 +109,7 @@ export class Connections {
     const dialer = this.#entries.get(node)?.dialer;
     if (dialer === undefined) return undefined;
     const { state, failures: attempts, error, retryMs } = dialer;
-    return { state, attempts, error: error?.code, retryMs };
+    return { state, attempts, error: error?.code, reason: error && describeFailure(error), retryMs };
   }
 
   /** Dials `nodes` and keeps them connected on behalf of the topology `owner`. */

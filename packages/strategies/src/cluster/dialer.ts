@@ -228,13 +228,22 @@ export class Dialer {
 }
 
 export function connectTimedOut(node: string, timeoutMs: number): IsthmusError {
-  const message = `Could not connect to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
+  const message = `Could not connect to ${node} within ${timeoutMs} ms. Check the node and the network.`;
   return strategiesError("CONNECT_TIMEOUT", message, { context: { node, timeoutMs } });
 }
 
 export function connectFailed(node: string, cause: unknown): IsthmusError {
   const message = `Could not connect to ${node}. Check that it is running and reachable.`;
   return toIsthmusError(cause, "CONNECT_FAILED", message);
+}
+
+/** The message of a failed attempt, together with the facts that only its cause or its context has. */
+export function describeFailure({ code, message, cause, context }: IsthmusError): string {
+  const { dialed } = context;
+  if (typeof dialed === "string") return `At ${dialed}: ${message}`;
+
+  const hasSystemCause = (code === "NO_CONNECTION" || code === "EPMD_UNREACHABLE") && cause instanceof Error;
+  return hasSystemCause ? `${message} (${cause.message})` : message;
 }
 
 /** Returns the same delay for every retry. This imitates libcluster, which retries on its next poll. */
