@@ -5,6 +5,7 @@ import { duration } from "./rates.js";
 const LIMITS = new Map([
   ["longer than max_bytes", "max_bytes"],
   ["more than rate", "rate"],
+  ["more than max_running", "max_running"],
 ]);
 
 export function explainDenial({ target, rule, reason }) {

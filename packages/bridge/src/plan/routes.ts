@@ -22,6 +22,7 @@ export interface Target {
   readonly nodes: readonly string[];
   readonly balance: Balance;
   readonly ejectFailing: boolean;
+  readonly maxRunning: number | undefined;
   readonly weight: number;
   readonly priority: number;
   /** The registered name that a node must have to get calls. */
@@ -170,7 +171,10 @@ function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteB
 
 function targetOf(
   id: string,
-  entry: Pick<AnyRouteOptions, "to" | "nodes" | "balance" | "ejectFailing" | "weight" | "priority" | "ready">,
+  entry: Pick<
+    AnyRouteOptions,
+    "to" | "nodes" | "balance" | "ejectFailing" | "maxRunning" | "weight" | "priority" | "ready"
+  >,
   bridges: RemoteBridges,
 ): Target {
   const { to, nodes = [], balance = "first_up", weight = 1, priority = 0, ready } = entry;
@@ -182,6 +186,7 @@ function targetOf(
     nodes: bridge === undefined ? [...nodes] : [bridge],
     balance,
     ejectFailing: entry.ejectFailing === true,
+    maxRunning: entry.maxRunning,
     weight,
     priority,
     ready: ready === undefined ? undefined : registeredName(ready),

@@ -34,7 +34,7 @@ const EXECUTE_CALL = atom("execute_call");
 const LIST_BYTES = 5;
 const MAP = 116;
 /** The four encodings of an atom, and a reference to the atom cache. */
-const ATOM_TAGS: ReadonlySet<number | undefined> = new Set([100, 115, 118, 119, 82]);
+export const ATOM_TAGS: ReadonlySet<number | undefined> = new Set([100, 115, 118, 119, 82]);
 const PLAIN: Envelope = { operation: OPERATION.INFO };
 const CAST: Envelope = { operation: OPERATION.CAST };
 const head = new TermReader({ maxElements: 16, maxDepth: 4 });

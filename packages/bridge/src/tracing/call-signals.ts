@@ -6,6 +6,8 @@ import { writtenName } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
 import { OPERATIONS } from "../policy/operation.ts";
 import type { Delivery } from "../router/delivery.ts";
+import { ATOM_TAGS } from "../router/envelope.ts";
+import { readTuple } from "../router/read-tuple.ts";
 import { unlessMalformed } from "../router/unless-malformed.ts";
 import { UNNAMED } from "../traffic/traffic.ts";
 import type { CallFacts, Outcome } from "./span.ts";
@@ -61,4 +63,16 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
     return text === "return" ? "ok" : EXCEPTIONS.includes(text) ? (text as Outcome) : undefined;
   });
   return outcome ?? "exit";
+}
+
+/** Whether the result in the exit reason `{Ref, return, Result}` is `error`, or a tuple that starts with it. */
+export function returnsError(down: Signal): boolean {
+  const { bytes } = down;
+  const isError = readTuple(down, reader, () => {
+    reader.skip();
+    reader.skip();
+    if (bytes[reader.offset] === TAG.TUPLE && reader.tupleHeader() === 0) return false;
+    return ATOM_TAGS.has(bytes[reader.offset]) && reader.atom().text === "error";
+  });
+  return isError === true;
 }

@@ -15,11 +15,12 @@ export class ReportRate {
   }
 
   /** Runs `report` if the route is within its rate, and otherwise counts the report as omitted. */
-  limit(route: Traffic, report: () => void): void {
+  limit(failed: Traffic, report: () => void): void {
+    const route = failed.firstOfRoute;
     const now = this.#clock.now();
     const busyUntil = Math.max(this.#busyUntil.get(route) ?? now, now);
     if (busyUntil - now > (BURST - 1) * INTERVAL_MS) {
-      route.omittedReports++;
+      failed.omittedReports++;
       return;
     }
 

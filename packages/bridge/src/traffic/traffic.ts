@@ -1,4 +1,5 @@
 import type { Atom } from "@isthmus/etf";
+import { NodeCounts } from "./node-counts.ts";
 
 /**
  * The upper bounds of the buckets in {@link TrafficStatus.durations}, in milliseconds. One extra bucket
@@ -30,25 +31,31 @@ export interface TrafficStatus {
   readonly abandoned?: number;
   /** The failures that were not reported on their node, because there were too many. Missing before 0.7.0. */
   readonly omittedReports?: number;
+  /** The casts and abandoned calls whose functions are still running. Missing if there are none. */
+  readonly withoutCaller?: number;
   /** A histogram of the durations of answered and abandoned calls. See `DURATION_BOUNDS` for its buckets. */
   readonly durations: readonly number[];
   /** The sum of these durations, in milliseconds. */
   readonly durationMs: number;
 }
 
-/** Statistics for one route's calls to one node. */
-export interface NodeTraffic {
+/** What is needed to judge a node by its calls. */
+export interface RecentCalls {
   inFlight: number;
-  answered: number;
   failures: number;
-  durationMs: number;
   /** The calls that have ended and those that have failed, counted so that about the last twenty matter. */
   recent: number;
   recentFailures: number;
 }
 
+/** Statistics for one route's calls to one node. */
+export interface NodeTraffic extends RecentCalls {
+  answered: number;
+  durationMs: number;
+}
+
 /** With each call that ends, the earlier calls to its node keep this share of their weight. */
-const DECAY = 0.95;
+export const DECAY = 0.95;
 
 /** The counters of one name in one direction. */
 export class Traffic {
@@ -60,6 +67,9 @@ export class Traffic {
   failures = 0;
   omittedReports = 0;
   readonly nodes = new Map<Atom, NodeTraffic>();
+  readonly withoutCaller = new NodeCounts();
+  /** The first function of the same route, whose limit on crash reports this one shares. */
+  firstOfRoute: Traffic = this;
   #abandoned = 0;
   #answerBytes = 0;
   #durationMs = 0;
@@ -121,6 +131,7 @@ export class Traffic {
       failures: this.failures,
       abandoned: this.#abandoned,
       omittedReports: this.omittedReports,
+      ...(this.withoutCaller.total > 0 && { withoutCaller: this.withoutCaller.total }),
       durations: [...this.#durations],
       durationMs: this.#durationMs,
     };

@@ -27,12 +27,12 @@ export function oneFunctionEach(reader: ConfigReader, written: readonly WrittenR
 
     for (const [item, name] of functions.entries()) {
       reader.yaml.room.step();
-      const route: Omit<WrittenRoute, "function" | "name" | "as"> = {
+      const route: Omit<WrittenRoute, "function" | "name" | "as" | "maxRunning"> = {
         ...keys,
         ...(position !== routes.length && { position }),
         ...(functions.length > 1 && { item }),
       };
-      // The bridge's check refuses a route that has both `name` and `function`, or neither.
+      // The bridge's check refuses a route whose keys do not suit its kind, or that is of neither kind.
       routes.push(
         name === undefined ? (route as RouteOptions) : ({ ...route, function: name } as FunctionRouteOptions),
       );

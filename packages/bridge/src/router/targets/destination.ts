@@ -1,5 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
+import type { NodeCounts } from "../../traffic/node-counts.ts";
+import type { ServiceLoad } from "../../traffic/service-load.ts";
 import type { Traffic } from "../../traffic/traffic.ts";
 import type { BridgedCluster } from "../cluster.ts";
 import type { Bindings } from "./bindings.ts";
@@ -36,9 +38,12 @@ export interface DestinationTarget {
   /** Identifies the registered name or via name. It stays the same across a reload. */
   readonly identity: string;
   readonly calls: Traffic;
+  readonly load: ServiceLoad | undefined;
+  readonly parts: { readonly planned: { readonly id: string }; readonly running: NodeCounts | undefined };
   readonly isRule: boolean;
   readonly owner: DestinationOwner | undefined;
   readonly registered: NameOnNodes | undefined;
+  hasRoom(node: Atom): boolean;
 }
 
 /** The result of routing a name or function: one target on one node. Destinations are cached, so routing allocates nothing. */

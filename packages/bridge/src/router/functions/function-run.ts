@@ -1,0 +1,46 @@
+import type { Atom } from "@isthmus/etf";
+import type { Clock } from "@isthmus/wire";
+import type { NodeCounts } from "../../traffic/node-counts.ts";
+import type { Traffic } from "../../traffic/traffic.ts";
+
+/** After this time, a function without a caller leaves `max_running`. It may never end, and would block its route. */
+const WITHOUT_CALLER_MS = 60_000;
+
+/** One call or cast of a function, with the counts that it is part of besides `max_relations`. */
+export class FunctionRun {
+  readonly #calls: Traffic;
+  readonly #running: NodeCounts | undefined;
+  readonly #node: Atom;
+  readonly #clock: Clock;
+
+  /** @param running the count of the route's `max_running`, if it has that key */
+  constructor(calls: Traffic, running: NodeCounts | undefined, node: Atom, clock: Clock) {
+    this.#calls = calls;
+    this.#running = running;
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /** Counts the spawn request, or the caller's monitor, against `max_running`. Pass -1 when that ends. */
+  count(change: 1 | -1): void {
+    this.#running?.add(this.#node, change);
+  }
+
+  /** Counts the function although nobody waits for it. @returns what to call when it has ended */
+  withoutCaller(): () => void {
+    let isCounted = true;
+    const leaveLimit = (): void => {
+      if (isCounted) this.count(-1);
+      isCounted = false;
+    };
+    const timer = this.#running && this.#clock.after(WITHOUT_CALLER_MS, leaveLimit);
+    this.count(1);
+    this.#calls.withoutCaller.add(this.#node, 1);
+
+    return () => {
+      timer?.cancel();
+      leaveLimit();
+      this.#calls.withoutCaller.add(this.#node, -1);
+    };
+  }
+}

@@ -1,0 +1,82 @@
+import type { Connection } from "@isthmus/core";
+import { isAnswer } from "../router/relations/call.ts";
+import type { Outcome } from "../tracing/span.ts";
+import { DECAY, type RecentCalls } from "./traffic.ts";
+
+/** A call counts for the whole service for this long. Long polls would otherwise outweigh all real work. */
+const SHARED_MS = 5000;
+
+/** The calls to one node that have started at about the same time, and therefore expire together. */
+export interface CallBatch {
+  readonly load: NodeLoad;
+  readonly since: number;
+  inFlight: number;
+}
+
+/** What all functions of one service know about one node, for as long as the node stays connected. */
+export class NodeLoad implements RecentCalls {
+  readonly connection: Pick<Connection, "closeReason">;
+  /** The calls in flight that are younger than `SHARED_MS`. */
+  inFlight = 0;
+  failures = 0;
+  recent = 0;
+  recentFailures = 0;
+  /** Like `recent` and `recentFailures`, except that `{error, _}` counts too, and that both fade with time. */
+  results = 0;
+  errors = 0;
+  /** How many of the service's calls must start between two calls to this node. It is 0 for a healthy node. */
+  spacing = 0;
+  /** The number of this node's last call among the calls of the service. */
+  lastCall = 0;
+  readonly #service: { failures: number };
+  readonly #batches: CallBatch[] = [];
+
+  constructor(connection: Pick<Connection, "closeReason">, service: { failures: number }) {
+    this.connection = connection;
+    this.#service = service;
+  }
+
+  /** @param now a coarse time, so that many calls share a batch */
+  started(now: number): CallBatch {
+    let batch = this.#batches.at(-1);
+    if (batch?.since !== now) {
+      batch = { load: this, since: now, inFlight: 0 };
+      this.#batches.push(batch);
+    }
+
+    batch.inFlight++;
+    this.inFlight++;
+    return batch;
+  }
+
+  /** @param returnedError whether the function has returned `{error, _}` */
+  ended(batch: CallBatch, outcome: Outcome, returnedError: boolean): void {
+    // An expired batch has already been subtracted.
+    if (batch.inFlight > 0) {
+      batch.inFlight--;
+      this.inFlight--;
+    }
+    // Either the caller has gone, which is not this node's fault, or this record goes with the node.
+    if (outcome === "noconnection") return;
+
+    const failures = isAnswer(outcome) ? 0 : 1;
+    this.failures += failures;
+    this.#service.failures += failures;
+    this.recent = this.recent * DECAY + 1;
+    this.recentFailures = this.recentFailures * DECAY + failures;
+    this.results = this.results * DECAY + 1;
+    this.errors = this.errors * DECAY + (returnedError ? 1 : failures);
+  }
+
+  /** @param fading the share of their weight that earlier results keep */
+  age(now: number, fading: number): void {
+    this.results *= fading;
+    this.errors *= fading;
+
+    while (this.#batches.length > 0 && now - this.#batches[0]!.since >= SHARED_MS) {
+      const expired = this.#batches.shift()!;
+      this.inFlight -= expired.inFlight;
+      expired.inFlight = 0;
+    }
+  }
+}

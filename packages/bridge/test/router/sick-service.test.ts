@@ -1,0 +1,102 @@
+// How the functions of a service avoid a sick node. bench/service.mjs has the same scenes with real nodes.
+import { describe, expect, it } from "vitest";
+import { declines, hangs, OK, raises, routesOf, startService } from "./service.ts";
+
+it("a stuck node gets few calls, and is named, although each function is rarely called", async () => {
+  await using service = await startService(routesOf(100));
+  service.work[1] = hangs;
+  expect((await service.run(25))[1]).toBeLessThan(0.06);
+  expect(service.logged("node failing")).toMatchObject([{ node: "billing1@billing" }]);
+});
+
+describe("over many calls", { tags: ["long"] }, () => {
+  it.each([
+    ["returns errors", 1, declines],
+    ["returns errors", 100, declines],
+    ["raises", 1, raises],
+    ["raises", 100, raises],
+  ])("a node that %s is avoided until it recovers (%i functions)", async (_, count, sick) => {
+    await using service = await startService(routesOf(count));
+    const run = async (seconds) =>
+      (await service.run(seconds, { choose: () => Math.floor(count * service.random()) }))[1];
+    await run(5);
+
+    service.work[1] = sick;
+    await run(10);
+    expect(await run(20)).toBeLessThan(0.1);
+
+    service.work[1] = service.work[0];
+    await run(50);
+    expect(await run(10)).toBeGreaterThan(0.28);
+  });
+
+  it.each([0.05, 0.5, 0.95, 1])(
+    "nodes that all decline %d of their calls share them evenly",
+    async (share) => {
+      await using service = await startService(routesOf(100));
+      service.work.fill(() => (service.random() < share ? declines() : service.takes(250)()));
+      for (const got of await service.run(60)) expect(got).toBeCloseTo(1 / 3, 1);
+    },
+  );
+
+  it("ordinary errors do not push calls to a slow node", async () => {
+    await using service = await startService(routesOf(100));
+    const declining = (ms) => () =>
+      service
+        .takes(ms)()
+        .then(() => (service.random() < 0.2 ? declines() : OK));
+    service.work.splice(0, 3, declining(250), declining(2500), declining(250));
+    expect((await service.run(60))[1]).toBeLessThan(0.1);
+  });
+
+  it("a returned error is no failure, and ejects no node", async () => {
+    await using service = await startService(routesOf(100, { ejectFailing: true }));
+    service.work[1] = declines;
+    await service.run(20);
+    const nodes = service.clusters.bridge.status().targets.flatMap((target) => target.nodes);
+    expect(nodes.filter(({ failures, failing, ejected }) => failures > 0 || failing || ejected)).toEqual([]);
+  });
+
+  it.each(["least_busy", "round_robin", "first_up"])("a list with %s ejects a node", async (balance) => {
+    await using service = await startService(routesOf(100, { balance, ejectFailing: true, position: 0 }));
+    service.work[0] = raises;
+    await service.run(10);
+    expect((await service.run(20))[0]).toBeLessThan(0.01);
+  });
+
+  it("only the routes with ejectFailing eject", async () => {
+    await using service = await startService(
+      routesOf(100).map((one, i) => ({ ...one, ejectFailing: i < 3 })),
+    );
+    service.work[1] = raises;
+    await service.run(10);
+    const ejecting = service.clusters.bridge.status().targets.filter(({ nodes }) => nodes[1].ejected);
+    expect(ejecting.map(({ id }) => id)).toEqual(["routes[0]", "routes[1]", "routes[2]"]);
+  });
+
+  it("one function that fails on one node is named and ejected alone", async () => {
+    await using service = await startService(routesOf(20, { ejectFailing: true, position: 0 }));
+    service.work[1] = (i) => (i === 7 ? raises() : service.work[0]());
+    await service.run(90, { choose: () => Math.floor(20 * service.random()) });
+    const ejecting = service.clusters.bridge.status().targets.filter(({ nodes }) => nodes[1].ejected);
+    expect(ejecting).toMatchObject([{ name: "api:f7/0" }]);
+    expect(service.logged("node failing")).toMatchObject([{ name: "api:f7/0" }]);
+  });
+
+  it("a partner's failures do not steer another cluster's calls", async () => {
+    await using service = await startService([...routesOf(100), ...routesOf(100, { from: "partner" })]);
+    service.work[1] = raises;
+    await service.run(10, { from: "partner1" });
+    service.work[1] = service.work[0];
+    for (const got of await service.run(3)) expect(got).toBeCloseTo(1 / 3, 1);
+  });
+
+  it("long polls neither drive calls to a restarted node nor keep them away", async () => {
+    await using service = await startService(routesOf(2));
+    service.work.fill((i) => (i === 0 ? hangs() : service.takes(250)()));
+    for (let i = 0; i < 90; i++) void service.call(0, { timeoutMs: 600_000 });
+    await service.run(6, { choose: () => 1 });
+    await service.restart(1);
+    for (const got of await service.run(3, { choose: () => 1 })) expect(got).toBeCloseTo(1 / 3, 1);
+  });
+});
