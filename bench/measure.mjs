@@ -30,6 +30,7 @@ const PACKAGES = {
   erl: "erlang-base",
   erlc: "erlang-base",
   elixir: "elixir",
+  haproxy: "haproxy",
   nginx: "nginx-light",
   taskset: "util-linux",
   gcc: "gcc libc6-dev",

@@ -17,7 +17,7 @@ process.once("exit", () => {
 });
 
 /** Starts a program. `end` sends it a signal and waits until it has exited. */
-function run(command, args, { lastSignal = "SIGKILL", ...options } = {}) {
+export function run(command, args, { lastSignal = "SIGKILL", ...options } = {}) {
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], ...options });
   const program = { pid: child.pid, output: "", signal: (signal) => child.kill(signal) };
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (program.output += text));
@@ -39,7 +39,7 @@ export async function until(what, isTrue) {
 const usedPorts = new Set();
 
 /** A port is free again as soon as it has been picked, so the system may offer it twice. */
-async function freePort() {
+export async function freePort() {
   const server = createServer().listen(0, HOST);
   await once(server, "listening");
   const { port } = server.address();
