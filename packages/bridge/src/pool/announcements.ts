@@ -4,8 +4,7 @@
 
 import { Atom, atom, type Term, type Tuple, tuple } from "@isthmus/etf";
 import type { BridgedCluster } from "../router/cluster.ts";
-import type { Served } from "../router/targets/served.ts";
-import type { Target } from "../router/targets/target.ts";
+import type { RankedNodes, Served } from "../router/targets/served.ts";
 import { LIST_SCOPE } from "./list-terms.ts";
 
 /** The bridges that answer a draining node (see `../router/own/drain-question.ts`). */
@@ -29,7 +28,8 @@ export function announcements(from: BridgedCluster, served: readonly Served[]): 
   const functions = served.filter(({ target }) => target.parts.kind === "function");
   const isStrict = ({ target }: Served): boolean =>
     target.cluster.direction(from).policy.boundary === "strict";
-  const relayed = functions.filter(({ target }) => isRelayed(target));
+  const relaying = new Set([...new Set(functions.map(({ nodes }) => nodes))].filter(isRelaying));
+  const relayed = functions.filter(({ nodes }) => relaying.has(nodes));
 
   const literal = new Set(functions.map(moduleOf));
   for (const exported of functions) if (nameOf(exported) === undefined) literal.delete(moduleOf(exported));
@@ -43,9 +43,9 @@ export function announcements(from: BridgedCluster, served: readonly Served[]): 
   ];
 }
 
-function isRelayed({ cluster, parts }: Target): boolean {
+function isRelaying({ cluster, all }: RankedNodes): boolean {
   const isBridge = (node: Atom): boolean => cluster.connected.seen.get(node)?.isBridge === true;
-  return parts.planned.isRemote || parts.choice.nodes.some(isBridge);
+  return cluster.isRemote || all.some(isBridge);
 }
 
 function moduleOf({ group }: Served): Term {

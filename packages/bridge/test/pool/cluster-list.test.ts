@@ -6,6 +6,7 @@ import { pgNode } from "../../../core/test/pg/pg-node.ts";
 import { Network } from "../../../core/test/process/network.ts";
 import { ClusterList, NOT_LISTED } from "../../src/pool/cluster-list.ts";
 import { ANY_NODE, step } from "../../src/pool/decisions/compare.ts";
+import { describeListingWait, nextListingWait } from "../../src/pool/decisions/listing-wait.ts";
 import { ROUND_MS } from "../../src/pool/listed-node.ts";
 import { offer } from "../../src/pool/services.ts";
 
@@ -160,7 +161,6 @@ it.each([
 it.each([
   ["is new and lacks the service", undefined, { isNew: true }, /^cannot serve orders, although a@h can/],
   ["is new and has only a standby", 1, { isNew: true }, /only at priority 1/],
-  ["lacks a cluster", 0, { reachesAll: false }, /^is not connected to all of its clusters/],
 ])("a bridge that %s is unready, unless the rollout check is off", async (_, cost, facts, reason) => {
   const { join, settle } = scene();
   const good = join("a@h", [orders(0)]);
@@ -171,6 +171,56 @@ it.each([
 
   bad.checksRollout = false;
   expect(bad.list.unready()).toBeUndefined();
+});
+
+it.each([
+  ["is new", true, undefined],
+  ["is running", false, undefined],
+  ["reaches it only through nodes that dialed it", false, 0],
+])("a bridge that misses a cluster and %s is compared only on common clusters", async (_, isNew, cost) => {
+  const { join, settle } = scene();
+  const reached = (id) => offer(atom(id), { cost: 0 });
+  const missed = (id) => offer(atom(id), { cost, isInbound: true, isMissed: true });
+  join("a@h", [reached("billing")]);
+  const own = join("b@h", [reached("billing"), missed("ledger")], { isNew, reachesAll: false });
+  await settle();
+  expect(own.list.unready()).toBeUndefined();
+
+  own.change({ offers: [missed("billing"), missed("ledger")] });
+  await settle();
+  expect(own.list.unready()).toMatch(/^is not connected to all of its clusters/);
+
+  own.checksRollout = false;
+  expect(own.list.unready()).toBeUndefined();
+});
+
+it.each([
+  [true, "is not listed on shop@h yet"],
+  [false, undefined],
+])(
+  "only a new bridge waits until a caller lists what it has just begun to serve (new: %s)",
+  async (isNew, reason) => {
+    const { join, settle } = scene();
+    const own = join("a@h", [orders(undefined)], { isNew });
+    await settle();
+
+    own.change({ offers: [orders(0)] });
+    own.list.update(own.offers, { isComplete: true, reachesAll: true, isReady: !isNew });
+    expect(own.list.unready()).toBe(reason);
+    await settle();
+    expect(own.list.unready()).toBeUndefined();
+  },
+);
+
+it.each([
+  ["is stuck", () => 1, 10],
+  ["makes progress for 5 s", (second) => Math.min(second, 5), 15],
+  ["never catches up", (second) => second, 60],
+])("the wait ends if a caller %s", (_, revisionAt, seconds) => {
+  let second = 0;
+  const next = (wait) => nextListingWait(wait, [[SHOP, revisionAt(second)]], 1000 * second);
+  for (let wait = next(undefined); describeListingWait(wait) && second < 100; wait = next(wait)) second++;
+  expect(second).toBe(seconds);
 });
 
 it("a bridge that has been ready stays ready without the service", async () => {

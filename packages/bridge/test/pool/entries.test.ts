@@ -4,6 +4,7 @@ import { COST, doesBetter } from "../../src/pool/decisions/compare.ts";
 import { detailMembers, entryNumber, readDetails } from "../../src/pool/list-terms.ts";
 import { services } from "../../src/pool/services.ts";
 import { NodeChoice } from "../../src/router/targets/node-choice.ts";
+import { rankNodes } from "../../src/router/targets/served.ts";
 
 const ORDERS = atom("orders");
 const [UP, SILENT] = [15, 11];
@@ -16,9 +17,9 @@ function offers(routes: object[], ranks: Record<string, number>, broadGroup = OR
     const choice = new NodeChoice(planned.nodes, planned.balance, undefined);
     const rank = ({ text }) => ranks[text] ?? 0;
     const best = Math.max(...choice.nodes.map(rank));
-    const target = { parts: { planned, choice }, calls: { name: "orders" }, rank, bestRank: () => best };
+    const target = { parts: { planned, choice }, calls: { name: "orders" }, rank };
     const state = { [UP]: "up", [SILENT]: "silent" }[best] ?? "missing";
-    return { target, group: ORDERS, broadGroup, state };
+    return { target, nodes: rankNodes(target), group: ORDERS, broadGroup, state };
   });
   return services({ id: "shop" }, served, {
     surcharge: () => 0,

@@ -292,7 +292,11 @@ class RunningDaemon implements Daemon {
     this.#admin = await startAdmin({
       ...admin,
       status: () => this.status(),
-      readiness: (status, cluster) => readiness(this.#config.clusters, status, cluster),
+      readiness: (cluster) => {
+        const bridge = this.#bridge?.connectionStatus();
+        const facts = { state: this.#state(), bridge, availability: this.#standby?.status() };
+        return readiness(this.#config.clusters, facts, cluster);
+      },
       tap: (options) => this.#bridge?.tap(options),
       logger: this.#logger,
     });
