@@ -20,7 +20,7 @@ function sortsAfter(name: string, node: string): boolean {
  * Adds a prefix to `name` if necessary, so that the name sorts after all of `nodes`.
  * @param name the part of a node name before the `@`
  */
-export function nameAfter(name: string, nodes: readonly string[]): string {
+function nameAfter(name: string, nodes: readonly string[]): string {
   const candidates = PREFIXES.map((prefix) => prefix + name);
   return candidates.find((one) => nodes.every((node) => sortsAfter(`${one}@`, node))) ?? name;
 }

@@ -130,11 +130,11 @@ it("generates a configuration from running nodes, and finds the processes of its
   expect(found.status).toBe(0);
 
   // The check also connects to nodes that a strategy discovers.
-  const strategy = "discovery: { strategy: local-epmd }";
+  const strategy = "strategy: local-epmd";
   writeFileSync(
     file,
     uncommented
-      .replace("discovery: { hosts: [billing1@127.0.0.1] }", strategy)
+      .replace(/strategy: dns-poll.*\n.*billing1 \}/, strategy)
       .replace("node: billing1@127.0.0.1", 'nodes: ["billing*"]'),
   );
   const discovered = await isthmus(["check", file, "--connect"], env);

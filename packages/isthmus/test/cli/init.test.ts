@@ -1,4 +1,6 @@
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { parse } from "yaml";
 import { starterConfig } from "../../src/cli/init/starter-config.ts";
 import { parseConfig } from "../../src/config/config.ts";
 
@@ -25,27 +27,60 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
     { name: "Elixir.Billing.PubSub.Adapter", runs: worker, nodes: NODES },
     { name: "Elixir.Billing.PubSub.Adapter_2", runs: worker, nodes: NODES },
   ];
-  const text = await starter({ processes });
+  const text = starter({ processes });
   expect(text).toContain(`one of these servers:
 #   - { from: shop, to: billing, name: orders, nodes: [billing1@127.0.0.1, billing2@127.0.0.1] }
 #   - { from: shop, to: billing, name: ledger, node: billing2@127.0.0.1 } # Billing.Ledger
 `);
-  expect(text).toContain("#   - { from: shop, to: billing, function: ");
+  expect(text).toContain('#     nodes: ["billing1@*", "billing2@*"]');
   expect(text).toContain(`# groups:
 #   - { from: shop, to: billing, scope: Shop.Groups, groups: ["*"] }
 #   - { from: shop, to: billing, scope: workers, groups: ["*"] }
 #   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub, topics: ["*"] }`);
 });
 
-it("names the bridge so that it sorts after the nodes", async () => {
-  const text = await starter({ nodes: ["web@127.0.0.1"] });
-  expect(text).toContain("node: to_billing@127.0.0.1 #");
-  expect(text).toMatch(/node: z_to_shop@127\.0\.0\.1 #.*one-way firewall/);
+it("writes the starter's file, once its comment is filled in", () => {
+  const found = ["shop", "billing"].map((id) =>
+    cluster(id, { cookie: `{ file: ${id}.cookie }`, nodes: [`${id}@10.0.0.1`] }),
+  );
+  const file = readFileSync(new URL("../../../../examples/starter/isthmus.yaml", import.meta.url), "utf8");
+  const expected = parse(file.replaceAll(/\$\{\w+_HOSTS\}/g, "10.0.0.1"));
+  const text = starterConfig(found);
+  expect(parse(text)).toEqual({ ...expected, routes: undefined });
+
+  const [route] = parse(text.replace(/^# (routes:| {2})/gm, "$1")).routes;
+  expect(route).toEqual({
+    ...expected.routes[0],
+    function: expect.any(Array),
+    structs: undefined,
+    ready: "MyApp.Ready",
+  });
+});
+
+it.each(["01JB2Q7M4X9V3T6K8N5R0W1YZA", "e7d705e"])("does not pin the release %s", async (id) => {
+  const nodes = [`my-billing-${id}@fdaa::3`, `my-billing-${id}@fdaa::4`];
+  const text = starter({ nodes, processes: [{ name: "orders", runs: "orders", nodes }] });
+
+  expect(text).not.toContain(id);
+  expect(text).toContain('{ query: "fdaa::3,fdaa::4", node_basename: "my-billing-*" }');
+  expect((await loadUncommented(text)).routes[0].nodes).toEqual(["my-billing-*@*"]);
+  expect(starter({ nodes }, 9100)).toContain("seem to change with each release");
+});
+
+it("lists nodes that are named after their hosts", async () => {
+  const { clusters } = await parseConfig(starter({ nodes: ["billing-2@web1"] }), {
+    file: "isthmus.yaml",
+    env: {},
+  });
+  expect(clusters.billing).toMatchObject({
+    hosts: ["billing-2@web1"],
+    node: expect.stringMatching(/@localhost$/),
+  });
 });
 
 it("writes every name so that the bridge reads it back unchanged", async () => {
   const names = ["a-${SECRET}", "$${SECRET}", "${", "$&", "x: y # z", 'q"\n- b', "null", "grüße"];
-  const text = await starter({
+  const text = starter({
     nodes: [...NODES, "billing3@${SECRET}.example"],
     processes: names.map((name) => ({ name, runs: "line\nbreak", nodes: NODES })),
   });
@@ -56,7 +91,7 @@ it("writes every name so that the bridge reads it back unchanged", async () => {
 });
 
 it("leaves out names that would be read as a pattern or a tuple, and says so", async () => {
-  const text = await starter({
+  const text = starter({
     processes: ["*", "{:global, :x}", "orders"].map((name) => ({ name, runs: name, nodes: NODES })),
     skipped: [NODES[1]],
   });

@@ -29,7 +29,7 @@ it("reaches a node at --port, without epmd", async () => {
   expect((await run("ping", NODE)).stderr).toContain("EPMD_UNREACHABLE");
   expect((await run("ping", NODE, "--port", port)).stdout).toContain("answered after");
   const { stdout } = await run("init", `shop=${NODE}`, `other=${NODE}`, "--port", port);
-  expect(stdout).toContain(`discovery: { port: ${port}, hosts: [${NODE}] }`);
+  expect(stdout).toContain(`discovery:\n      port: ${port}\n`);
 });
 
 it("pings and calls a node over TLS", async () => {

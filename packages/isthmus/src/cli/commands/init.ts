@@ -3,6 +3,7 @@ import { plainNodeName } from "@isthmus/wire/internal";
 import { isthmusError } from "../../errors.ts";
 import { COOKIE_VARIABLE, userCookie, withNode } from "../../running-node.ts";
 import { EXIT } from "../exit-status.ts";
+import { forAnyRelease } from "../init/release-id.ts";
 import { starterConfig } from "../init/starter-config.ts";
 import { type FoundCluster, survey } from "../init/survey.ts";
 import { type AccessOptions, resolverOf } from "../node-access.ts";
@@ -17,7 +18,12 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
   for (const one of given) {
     const [, named, written] = /^(?:([A-Za-z][\w.-]*)=)?(.*)$/s.exec(one)!;
     const { full: node, name } = parseNodeName(plainNodeName(written!));
-    const id = named ?? (name.replace(/[^A-Za-z]*$/, "").replace(/^[^A-Za-z]+|[^\w.-]/g, "") || "cluster");
+    const id =
+      named ??
+      (forAnyRelease(name)
+        .replace(/[^A-Za-z]*$/, "")
+        .replace(/^[^A-Za-z]+|[^\w.-]/g, "") ||
+        "cluster");
     const own = `${id.toUpperCase().replace(/\W/g, "_")}_COOKIE`;
     const variable = [own, COOKIE_VARIABLE].find((key) => process.env[key]);
     const cookie = variable === undefined ? "{ home: true }" : `\${${variable}}`;
@@ -34,6 +40,6 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
       "CLUSTERS_MISSING",
       "All these nodes seem to belong to one cluster, but a bridge needs two clusters. Add a node of the other cluster, or name each node's cluster: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
     );
-  console.log(await starterConfig([...clusters.values()], options.port));
+  console.log(starterConfig([...clusters.values()], options.port));
   return EXIT.OK;
 }

@@ -112,6 +112,8 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))
       return undefined;
   }
+  // A drain only holds the ready name.
+  if (runs === "isthmus_drain") return undefined;
   if (started instanceof Tuple && (await isAgent(pid, started, call))) return undefined;
   return runs;
 }
