@@ -88,6 +88,17 @@ it("servers and functions run in the span of their caller", async () => {
   expect(`00-${served?.spanContext().traceId}-${served?.parentSpanContext?.spanId}-01`).toBe(own);
 });
 
+it("a function that Elixir calls joins its caller's span", async () => {
+  const other = await nodes.node(
+    "shop2@127.0.0.1",
+    fileURLToPath(new URL("elixir/spans.exs", import.meta.url)),
+  );
+  const [own, seen] = await shop.call("Spans", "across", [atom(other.name)], { timeoutMs: 60_000 });
+
+  expect(own).toMatch(/^00-/);
+  expect(seen).toBe(own);
+});
+
 it("a caller gets its own trace token back, even if another call arrived meanwhile", async () => {
   const call = (label: number, ms: number) =>
     shop.call("Spans", "label_after", [atom(shop.node.name), label, ms]);

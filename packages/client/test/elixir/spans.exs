@@ -60,6 +60,12 @@ defmodule Spans do
     end)
   end
 
+  @doc "Calls a function on another Elixir node in a span, and returns the traceparents of both sides."
+  def across(node) do
+    true = Node.connect(node)
+    Work.in_span(fn -> [current(), MyApp.Span.carry(fn -> :erpc.call(node, Spans, :parent, []) end)] end)
+  end
+
   def restore(node) do
     MyApp.Span.carry(fn -> :ok end)
     :erpc.call(node, :js, :parent, [])
