@@ -48,7 +48,7 @@ it("writes the starter's file, once its comment is filled in", () => {
   const text = starterConfig(found);
   expect(parse(text)).toEqual({ ...expected, routes: undefined });
 
-  const [route] = parse(text.replace(/^# (routes:| {2})/gm, "$1")).routes;
+  const [, route] = parse(text.replace(/^# (routes:| {2})/gm, "$1")).routes;
   expect(route).toEqual({
     ...expected.routes[0],
     function: expect.any(Array),
