@@ -3,12 +3,12 @@ import { createHmac, randomBytes } from "node:crypto";
 import { about, databaseConfig, filePath, oneOf, port, seconds, textOf } from "@isthmus/strategies/internal";
 import { type Clock, type Logger, type OptionPath, silentLogger, systemClock } from "@isthmus/wire";
 import * as v from "valibot";
-import { consulLease } from "../lease/consul.ts";
-import { kubernetesLease } from "../lease/kubernetes.ts";
+import { type ConsulLeaseOptions, consulLease } from "../lease/consul.ts";
+import { type KubernetesLeaseOptions, kubernetesLease } from "../lease/kubernetes.ts";
 import type { Lease } from "../lease/lease.ts";
 import { postgresLease } from "../lease/postgres.ts";
 import type { ConfigReader } from "./reader.ts";
-import { map, secret, withoutUndefined } from "./schema-types.ts";
+import { fieldsOf, map, secret, withoutUndefined } from "./schema-types.ts";
 
 const database = map({
   url: about(
@@ -135,18 +135,24 @@ export function readAvailability(reader: ConfigReader, given: LeaseInput): Avail
   return { lease, name, open, fingerprint, secret: () => shared, access: () => access };
 }
 
-function consul(reader: ConfigReader, given: LeaseInput): object {
+function consul(reader: ConfigReader, given: LeaseInput): Partial<ConsulLeaseOptions> {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
-  return withoutUndefined({ url: given.url, token, ca });
+  return fieldsOf<ConsulLeaseOptions>()({ url: given.url, token, ca });
 }
 
-function kubernetes(reader: ConfigReader, given: LeaseInput): object {
+function kubernetes(reader: ConfigReader, given: LeaseInput): Partial<KubernetesLeaseOptions> {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
   // the token file is not read now, because it may not exist on the machine that checks the configuration
   const tokenFile = given.token_file === undefined ? undefined : reader.path(given.token_file);
-  return withoutUndefined({ url: given.url, token, tokenFile, ca, namespace: given.namespace });
+  return fieldsOf<KubernetesLeaseOptions>()({
+    url: given.url,
+    token,
+    tokenFile,
+    ca,
+    namespace: given.namespace,
+  });
 }
 
 function postgres(reader: ConfigReader, given: LeaseInput): object {

@@ -114,6 +114,9 @@ function warnIfWeakened(
     );
 }
 
+/** The options that come from the file. A new option does not compile until it is passed on or listed here. */
+type FileOption = Exclude<keyof AnyBridgeOptions, "logger" | "clock" | "takeover" | "replacesOthers">;
+
 function bridgeOptions(config: BridgeConfig) {
   const { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile } = config;
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
@@ -121,7 +124,7 @@ function bridgeOptions(config: BridgeConfig) {
   // the file resets the option.
   const { boundary = "standard", tracing, people, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
   return { ...all, boundary, tracing, people, pool, silentAfterMs } satisfies {
-    readonly [Key in keyof AnyBridgeOptions]: AnyBridgeOptions[Key] | undefined;
+    readonly [Key in FileOption]: AnyBridgeOptions[Key] | undefined;
   };
 }
 

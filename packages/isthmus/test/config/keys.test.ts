@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { wholeSchema } from "../../src/config/schema.ts";
 import { wholeSchema as formSchema } from "../../src/form/config.ts";
@@ -25,4 +26,23 @@ it("knows a key's path and default, and whether it is required", () => {
       { path: "routes[].to", description: expect.stringMatching(/^Required\. /) },
     ]),
   );
+});
+
+it.each([
+  ["run", wholeSchema],
+  ["form", formSchema],
+])("some code reads each key of isthmus %s", (_, schema) => {
+  const source = new URL("../../src/", import.meta.url);
+  const files = [...readdirSync(new URL("config", source)).map((name) => `config/${name}`), "form/config.ts"];
+  // Strings, comments and the schemas' own entries do not count as reading a key.
+  const code = files
+    .map((file) => readFileSync(new URL(file, source), "utf8"))
+    .join("\n")
+    .replace(/\w+: about\(|".*?"|^ *(\/\/|\/?\*).*/gm, "");
+  // These sections are passed on whole. Either the compiler checks their keys, or they are made from the options.
+  const passedOn = /^(routes|mirrors|groups|pairs|policy|log)\b|\b(limits|guard|removal|database)\./;
+
+  const paths = keyFacts(schema).map(({ path }) => path);
+  const isRead = (path: string) => new RegExp(`\\b${path.split(".").at(-1)}\\b`).test(code);
+  expect(paths.filter((path) => !passedOn.test(path) && !isRead(path))).toEqual([]);
 });
