@@ -14,6 +14,8 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # tests read earlier releases from the history
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
@@ -24,6 +26,8 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # tests read earlier releases from the history
       - uses: actions/setup-node@v7
         with:
           node-version: 24

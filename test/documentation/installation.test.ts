@@ -16,7 +16,7 @@ it("only the page on installing says where packages come from", () => {
   const source =
     /packed\/alone|\.tgz|isthmus_beam, |ghcr\.io|dist\/isthmus-|npm run (pack|program)|npx isthmus/;
   const pages = pagesIn("").filter((page) => source.test(readFileSync(join(root, page), "utf8")));
-  expect(pages.filter((page) => page !== "CONTRIBUTING.md")).toEqual(["docs/path/install.md"]);
+  expect(pages.filter((page) => page !== "docs/contributing/releasing.md")).toEqual(["docs/path/install.md"]);
 });
 
 // what a git URL installs: package managers read the dependencies before they run `prepare`

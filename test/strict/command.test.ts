@@ -147,13 +147,18 @@ describe("isthmus check", () => {
 
   it("accepts the README's file, and explains which line would allow a plain message", async () => {
     expect(await check(readme, "--strict")).toMatch(/^0 .*boundary: strict/);
-    const question = ["--explain", "shop -> billing info MyApp.Orders"];
-    const line = /add to routes\[0\]: (.*?\])/.exec(await check(readme, ...question))![1];
-    expect(await check(readme, ...question)).toMatch(/^1 .*denied/);
-    expect(await check(readme.replace("name: MyApp.Orders", `$&, ${line}`), ...question)).toMatch(
+    expect(await check(readme, "--explain", "shop -> billing call Billing.Api.charge/2")).toMatch(
       /^0 .*allowed/,
     );
-    expect(await check(readme.replace("boundary: strict", "boundary: log"), ...question)).toMatch(
+
+    const file = `${readme}  - { from: shop, to: billing, name: MyApp.Orders, nodes: "billing*" }\n`;
+    const question = ["--explain", "shop -> billing info MyApp.Orders"];
+    const line = /add to routes\[1\]: (.*?\])/.exec(await check(file, ...question))![1];
+    expect(await check(file, ...question)).toMatch(/^1 .*denied/);
+    expect(await check(file.replace("name: MyApp.Orders", `$&, ${line}`), ...question)).toMatch(
+      /^0 .*allowed/,
+    );
+    expect(await check(file.replace("boundary: strict", "boundary: log"), ...question)).toMatch(
       /^0 .*with boundary: strict/,
     );
   });
