@@ -46,7 +46,7 @@ export const TYPES = `
       params: %{"a" => 1}, sort: {:asc, :id}, tree: %{kind: :leaf, children: []}, json: %{a: 1}}
   end`;
 
-/** What the arguments can use. All of it compiled with 0.7.0, and has to stay that way. */
+/** What the arguments can use. It also has the stubs, annotations and wrappers that must keep compiling. */
 export const PRELUDE = `
 import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, stringKeys, struct, tuple } from "@isthmus/client";
 import type { Modules, Shop, ShopFilter, ShopFilterInput, ShopParams, ShopSort } from "./shop.js";
