@@ -17,7 +17,8 @@ defmodule Isthmus.ChildrenTest do
     children = [{Isthmus.Drain, 0}, :isthmus_drain.child_spec(0), {Isthmus.Drain, ready: Ready, timeout: :infinity}]
     {:ok, supervisor} = Supervisor.start_link(children, strategy: :one_for_one)
     first = Process.whereis(Ready)
-    assert {:error, {{:already_started, ^first}, _}} = start_supervised({Isthmus.Drain, ready: Ready})
+    Process.flag(:trap_exit, true)
+    assert Isthmus.Drain.start_link(ready: Ready) == {:error, {:already_started, first}}
 
     Process.exit(first, :kill)
     Programs.until(fn -> Process.whereis(Ready) not in [nil, first] end)

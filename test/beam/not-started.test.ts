@@ -33,7 +33,7 @@ async function twoSites(scene: ServiceScene, count: number) {
     clusters: { ...clusters, depot: { site: "south", joins: "shop" } },
     routes: [
       ...routes,
-      route(relayed === "far" ? "capped" : "far"),
+      route(relayed === "far" ? "capped" : "far", { max_running: 1 }),
       { from: "shop", to: "depot", function: `service_probe:${relayed}/2` },
     ],
     trunk: { site: "north", sites: { south: { connect: `ws://127.0.0.1:${port}/trunk`, secret: SECRET } } },
@@ -61,11 +61,16 @@ it("only a new strict bridge's own refusals are certain", async () => {
   const { alone, north, south } = await twoSites(scene, 1);
   await scene.bridge("south", south);
   let bridge = await scene.bridge("a", north());
-  for (const name of ["small", "far"]) await served(shop, name);
+  for (const name of ["plain", "small", "capped", "far"]) await served(shop, name);
 
   expect(await reason(shop, "small", LARGE)).toBe("{not_started,limit}");
   expect(await reason(shop, "small", UNLISTED)).toBe("{not_started,denied}");
   expect(await reason(shop, "plain", "{echo, fun() -> ok end}")).toBe("{not_started,denied}");
+
+  await shop.eval("isthmus_pool:cast(service_probe, capped, [1, hold])");
+  await expect.poll(() => scene.ran()).toContain("1");
+  expect(await reason(shop, "capped", "{echo, ok}")).toBe("{not_started,limit}");
+
   expect(await reason(shop, "far", LARGE)).toBe("{failed,system_limit}");
   expect(await reason(shop, "far", UNLISTED)).toBe("{failed,undef}");
 
