@@ -1,11 +1,15 @@
+import { promises } from "node:dns";
 import type { Socket } from "node:net";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { answerTo, NameServer } from "../../strategies/test/dns/name-server.ts";
 import { listNames, lookupPort } from "../src/client.ts";
 import { encodeNamesReply, encodePort2Reply } from "../src/replies.ts";
 import { cuts } from "./support/chunks.ts";
 import { code } from "./support/code.ts";
 import { freePort, ScriptedServer } from "./support/tcp.ts";
+
+const NXDOMAIN = 3;
 
 let server: ScriptedServer | undefined;
 afterEach(async () => {
@@ -60,6 +64,19 @@ describe("a request", () => {
     await expect(failed).rejects.toMatchObject({
       context: { host: "127.0.0.1", port },
       cause: { code: "ECONNREFUSED" },
+    });
+
+    // The machine may have no name server, so a fake one says that the host does not exist.
+    const nameServer = await NameServer.start((query) => [answerTo(query, { flags: NXDOMAIN })]);
+    vi.spyOn(promises.Resolver.prototype, "getServers").mockReturnValue([
+      `127.0.0.1:${nameServer.address.port}`,
+    ]);
+    vi.spyOn(promises, "lookup").mockRejectedValue(
+      Object.assign(new Error("not found"), { code: "ENOTFOUND" }),
+    );
+    onTestFinished(() => {
+      vi.restoreAllMocks();
+      nameServer.stop();
     });
     const unknown = lookupPort("a", { host: "host.invalid", port });
     await expect(unknown).rejects.toEqual(code("EPMD_UNREACHABLE"));
