@@ -11,6 +11,7 @@
 // Types without `Sent`, such as handwritten ones, accept whatever is assignable to them.
 
 import type { MADE, TupleOf } from "../values/make.ts";
+import type { Fits, MarkOf, MaxDepth, Plain } from "./as-sent.ts";
 
 declare const SENT: unique symbol;
 
@@ -28,11 +29,15 @@ export type Sent<How extends "received" | "atom keys" | "mixed keys", Value> = V
  */
 export type CheckedArguments<Given, Wanted> =
   | ([Given] extends [never] ? Given | Hint[] : never)
-  | ([Wanted] extends [Given] ? { args: Given } : { args: Arguments<Given, Wanted> })["args"];
+  | (false extends Fits<Given, Wanted>
+      ? { args: Wanted }
+      : [Wanted] extends [Given]
+        ? { args: Given }
+        : { args: Arguments<Given, Wanted> })["args"];
 
 /**
  * `Wanted` is still unknown while `Given` is inferred. Without this context, a nested array would become
- * readonly and miss the constraint, and TypeScript would then use `Wanted` in place of `Given`.
+ * readonly and seem not to fit, and the arguments would then be checked only against `Wanted`.
  */
 type Hint = Hint[] | { [name: string]: Hint };
 
@@ -50,16 +55,8 @@ interface UseAtomOrStringKeysOrLike {
   readonly constructor: unknown;
 }
 
-/** Recursive types would otherwise exceed the compiler's limit. */
-type MaxDepth = 8;
-type Plain = { readonly [name: string]: unknown };
 type Literal = readonly [unknown, ...unknown[]];
 
-type MarkOf<Value, Key extends symbol> = Key extends keyof Value
-  ? Value[Key] extends string | undefined
-    ? NonNullable<Value[Key]>
-    : "none"
-  : "none";
 /** The members of the union `Wanted` that have one of these marks. */
 type Marked<Wanted, How> = Wanted extends unknown
   ? MarkOf<Wanted, typeof SENT> extends How
@@ -95,11 +92,11 @@ type IsWrong<Value, Wanted, Path extends unknown[] = []> = unknown extends Value
 
 type IsWrongObject<Value, Wanted, Path extends unknown[]> =
   MarkOf<Value, typeof MADE> extends "string keys"
-    ? Value extends Marked<Wanted, "none" | "mixed keys">
+    ? Fits<Value, Marked<Wanted, "none" | "mixed keys">> extends true
       ? false
       : true
     : MarkOf<Value, typeof MADE> extends "struct"
-      ? Value extends Unmarked<Wanted>
+      ? Fits<Value, Unmarked<Wanted>> extends true
         ? false
         : HasWrongPart<Value, string, NewMap<Wanted>, Path>
       : IsNewArray<Value> extends true
@@ -126,7 +123,7 @@ type WithoutWrongLiterals<Value, Wanted, Path extends unknown[] = []> = unknown 
   : Path["length"] extends MaxDepth
     ? Value
     : Value extends Plain
-      ? Value extends Unmarked<Wanted>
+      ? Fits<Value, Unmarked<Wanted>> extends true
         ? Value
         : true extends IsWrongLiteral<Value, NewMap<Wanted>, Path>
           ? UseAtomOrStringKeysOrLike

@@ -1,3 +1,5 @@
+import type { Fits } from "./as-sent.ts";
+
 /**
  * The types of the nodes' functions, by module and function name. `isthmus types` generates an interface of this shape:
  *
@@ -35,7 +37,7 @@ export type ArgumentsOf<Signature> = Signature extends (...args: infer Arguments
 
 /** The return type of the signature that accepts the arguments `Given`. */
 export type ResultOf<Signature, Given> = Signature extends (...args: infer Arguments) => infer Result
-  ? Given extends Arguments
+  ? true extends Fits<Given, Arguments>
     ? Result
     : never
   : never;

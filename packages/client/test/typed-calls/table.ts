@@ -48,7 +48,7 @@ export const TYPES = `
 
 /** What the arguments can use. It also has the stubs, annotations and wrappers that must keep compiling. */
 export const PRELUDE = `
-import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, stringKeys, struct, tuple } from "@isthmus/client";
+import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, type ResultOf, stringKeys, struct, tuple } from "@isthmus/client";
 import type { Modules, Shop, ShopFilter, ShopFilterInput, ShopParams, ShopSort } from "./shop.js";
 declare const shop: Client<Modules>;
 
@@ -64,6 +64,11 @@ const stub: ShopFilter = { status: "open" };
 export const stubs: [ShopParams, ShopSort, Shop] = [{ a: 1 }, tuple("asc", "id"), { __struct__: "Shop", id: 1, status: "open", tags: [] }];
 export const readsInput = (filter: ShopFilterInput) => filter.status;
 export const keepsType: [Record<string, string>, Form, { size?: string }] = [stringKeys({ a: "b" }), stringKeys(new Form()), stringKeys({ size: "L" })];
+export let params = stringKeys({ a: 1 });
+params = { a: 2 };
+export const withoutSize: { a: number; size?: string } = params;
+export const optional = (form?: Form): Form | undefined => stringKeys(form);
+const marked = stringKeys(body);
 export const marks = <Data,>(data: Data): Data => stringKeys(data);
 export const copies = <Data extends object>(data: Data): Data => like(data, { ...data });
 export let reassigned = tuple(...saved.sort);
@@ -81,7 +86,7 @@ export const handwritten = (client: Client<Handwritten>, json: Json, pairs: Pair
 export const untyped = (client: Client, args: unknown[]) => [client.call("m", "f", args), client.call("m", "f", [{ a: ["b"] }, stringKeys(args)])];
 export const options = <Limit extends number>(limit: Limit): KeywordOf<{ limit: number; prefix?: string }> => keyword({ limit });
 export const stubbedClient: Pick<Client<Modules>, "call"> = { call: async (_module: string, _name: string, _args: readonly unknown[]): Promise<any> => true };
-export function wraps<M extends NamesOf<Modules>, N extends NamesOf<Modules[M]>, const A extends ArgumentsOf<Modules[M][N]>>(m: M, n: N, args: A) {
+export function wraps<M extends NamesOf<Modules>, N extends NamesOf<Modules[M]>, const A extends ArgumentsOf<Modules[M][N]>>(m: M, n: N, args: A): Promise<ResultOf<Modules[M][N], A>> {
   return shop.call(m, n, args);
 }
 export function wrapsOne<N extends NamesOf<Modules["Shop"]>>(name: N, args: ArgumentsOf<Modules["Shop"][N]>) {
@@ -163,6 +168,21 @@ export const TABLE: readonly Row[] = [
   },
   { spec: "[%{String.t() => integer}]", right: ["stringKeys([{ a: 1 }])"], wrong: ["[{ a: 1 }]"] },
   { spec: "[params]", right: ["stringKeys([{ a: 1 }])", "[stringKeys(body)]"], wrong: ["[{ a: 1 }]"] },
+  {
+    spec: "{:put, %{String.t() => String.t()}}",
+    right: ['tuple(atom("put"), marked)'],
+    wrong: ['tuple(atom("put"), body)'],
+  },
+  {
+    spec: "[headers: %{String.t() => String.t()}]",
+    right: ["keyword({ headers: marked })"],
+    wrong: ["keyword({ headers: body })"],
+  },
+  {
+    spec: "%{headers: %{String.t() => String.t()}, filter: filter}",
+    right: ["{ headers: marked, filter: saved.filter }"],
+    wrong: [`{ headers: marked, filter: ${NOT_OPEN} }`],
+  },
   { spec: "attrs", right: ["{ a: 1 }", "stringKeys(body)"], wrong: ['"a"'] },
   { spec: "anything", right: ["{ a: { b: 1 } }", "stringKeys(body)"], wrong: ["1"] },
   {

@@ -20,7 +20,7 @@ const calls = TABLE.flatMap((row, i) =>
     (row[kind] ?? []).map((argument) => ({
       kind,
       title: `${row.spec} with ${argument}`,
-      line: `(): Promise<boolean> => shop.call("Shop", "f${i}", [${argument}]),`,
+      line: `async (): Promise<boolean> => (await shop.call("Shop", "f${i}", [${argument}])).valueOf(),`,
     })),
   ),
 );
