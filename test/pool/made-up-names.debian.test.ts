@@ -62,13 +62,14 @@ it("keeps its name over a restart, and differs from machines with the same host 
 });
 
 it.each([
-  ["", "gateway-example-com"],
+  ["HOSTNAME=localhost", "gateway.example.com"],
   ["HOSTNAME=chosen.example.com", "chosen.example.com"],
 ])("the unit reads the host name when it starts, with the environment %j", async (variables, expected) => {
   const unit = readFileSync(path("deploy/systemd/isthmus@.service"), "utf8");
   const line = /^ExecStart=(.*)/m
     .exec(unit)![1]!
     .replaceAll("$$", "$")
+    .replaceAll("%H", "localhost")
     .replace("/usr/local/bin/isthmus run /etc/isthmus/pool.yaml", "printenv HOSTNAME");
 
   expect(await onMachine(GATEWAY, `${variables} ${line}`)).toBe(`${expected}\n`);

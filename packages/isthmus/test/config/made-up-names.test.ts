@@ -63,6 +63,13 @@ it.each([
   expect(await refusalOf(parse(top, shop))).toContain(`clusters.shop lacks the key node. ${reason}`);
 });
 
+it("accepts a host name with dots beside short names, if the bridge opens every connection", async () => {
+  const shop = { node: "to_billing@gateway.example.com", discovery: { hosts: ["shop@web1"] } };
+
+  expect(await refusalOf(parse({}, { ...shop, epmd: { register: false } }))).toBe("");
+  expect(await refusalOf(parse({}, shop))).toContain("is a short name");
+});
+
 it("makes up a name in a file that two sites share", async () => {
   const secret = "a-secret-that-both-sites-know-and-nobody-else";
   const { clusters } = await parse({
