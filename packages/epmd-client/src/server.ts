@@ -340,12 +340,13 @@ const ENSURE_ATTEMPTS = 3;
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
-  checkIsOptions(
-    options,
-    "The server's options",
-    '{ addresses: ["10.0.0.5"], port: 4369 }',
-    "EPMD_OPTIONS_INVALID",
-  );
+  if ((options as unknown) !== epmdEnvironment().port)
+    checkIsOptions(
+      options,
+      "The server's options",
+      '{ addresses: ["10.0.0.5"], port: 4369 }',
+      "EPMD_OPTIONS_INVALID",
+    );
   const environment = epmdEnvironment();
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const wanted = options.addresses ?? environment.addresses;

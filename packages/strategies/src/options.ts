@@ -55,9 +55,7 @@ export function readOptions<S extends OptionSchemas>(
   specs: S,
   given: Readonly<Record<string, unknown>>,
 ): OptionsOf<S> {
-  // An empty keyword list from Elixir arrives as an array.
-  if (!Array.isArray(given))
-    checkIsOptions(given, `The options of ${strategy}`, "{ option: value }", "STRATEGY_OPTIONS_INVALID");
+  checkIsOptions(given, `The options of ${strategy}`, "{ option: value }", "STRATEGY_OPTIONS_INVALID");
 
   const names = optionNames(specs);
   const written = new Map<string, string>();

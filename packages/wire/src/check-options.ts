@@ -6,8 +6,8 @@ import { IsthmusError } from "./errors.ts";
  * @throws IsthmusError with `code`
  */
 export function checkIsOptions(given: unknown, what: string, example: string, code = "OPTION_INVALID"): void {
-  const type = Array.isArray(given) ? "array" : typeof given;
-  // A boolean only turns a feature on or off, as in `listen: true`.
+  const type = Array.isArray(given) && given.length > 0 ? "array" : typeof given;
+  // A boolean only turns a feature on or off, as in `listen: true`, and an empty array asks for nothing.
   if (type === "object" || type === "undefined" || type === "boolean") return;
 
   throw new IsthmusError(
