@@ -2,14 +2,11 @@ import { promises } from "node:dns";
 import type { Socket } from "node:net";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
-import { answerTo, NameServer } from "../../strategies/test/dns/name-server.ts";
 import { listNames, lookupPort } from "../src/client.ts";
 import { encodeNamesReply, encodePort2Reply } from "../src/replies.ts";
 import { cuts } from "./support/chunks.ts";
 import { code } from "./support/code.ts";
 import { freePort, ScriptedServer } from "./support/tcp.ts";
-
-const NXDOMAIN = 3;
 
 let server: ScriptedServer | undefined;
 afterEach(async () => {
@@ -66,18 +63,12 @@ describe("a request", () => {
       cause: { code: "ECONNREFUSED" },
     });
 
-    // The machine may have no name server, so a fake one says that the host does not exist.
-    const nameServer = await NameServer.start((query) => [answerTo(query, { flags: NXDOMAIN })]);
-    vi.spyOn(promises.Resolver.prototype, "getServers").mockReturnValue([
-      `127.0.0.1:${nameServer.address.port}`,
-    ]);
-    vi.spyOn(promises, "lookup").mockRejectedValue(
-      Object.assign(new Error("not found"), { code: "ENOTFOUND" }),
-    );
-    onTestFinished(() => {
-      vi.restoreAllMocks();
-      nameServer.stop();
-    });
+    // The machine may have no network, so fake resolvers say that the host does not exist.
+    const notFound = Object.assign(new Error("not found"), { code: "ENOTFOUND" });
+    for (const method of ["resolve4", "resolve6"] as const)
+      vi.spyOn(promises.Resolver.prototype, method).mockRejectedValue(notFound);
+    vi.spyOn(promises, "lookup").mockRejectedValue(notFound);
+    onTestFinished(() => void vi.restoreAllMocks());
     const unknown = lookupPort("a", { host: "host.invalid", port });
     await expect(unknown).rejects.toEqual(code("EPMD_UNREACHABLE"));
     await expect(unknown).rejects.toThrow(

@@ -92,8 +92,9 @@ it("unlisted groups get a small budget, which takes nothing from the exported on
   there.join(atom("team"), members);
 
   await expect.poll(() => here.members(atom("team")).length).toBe(3000);
-  const warning = two.clusters.log.find(({ message }) => message === "pg member limit exceeded");
-  expect(warning?.fields).toMatchObject({ maxMembers: 2048 });
+  // The warning comes after the whole list, which a busy machine applies over several turns.
+  const warning = () => two.clusters.log.find(({ message }) => message === "pg member limit exceeded");
+  await expect.poll(() => warning()?.fields).toMatchObject({ maxMembers: 2048 });
 });
 
 describe("the log", () => {

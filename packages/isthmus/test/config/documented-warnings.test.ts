@@ -18,6 +18,8 @@ const env = {
   INSTANCE: "9101",
   HOSTNAME: "one",
   BRIDGE: "one",
+  SHOP_HOSTS: "10.0.0.11",
+  BILLING_HOSTS: "10.0.0.13",
   SHOP_EPMD_PORT: "4369",
   BILLING_EPMD_PORT: "4370",
 };
