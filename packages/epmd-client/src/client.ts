@@ -4,6 +4,7 @@ import { limitAdvice } from "@isthmus/wire/internal";
 import { connectToHost } from "./connect-to-host.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
+import { hostOptions } from "./host-options.ts";
 import { checkInteger, type EpmdNodeInfo } from "./names.ts";
 import type { EpmdNames } from "./replies.ts";
 import { namesFormat, port2Format, type ReplyFormat, ReplyReader } from "./reply-reader.ts";
@@ -162,26 +163,32 @@ function trailingBytes(where: string, bytes: number, context: Context): Error {
 /**
  * Asks epmd for a node's port (the PORT2 request). `name` is the part of the node name before `@`. Returns undefined if no
  * such node is registered.
+ * @param options may be just the host
  * @throws IsthmusError `EPMD_NAME_INVALID`, `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`,
  * `EPMD_REPLY_MALFORMED`
  */
 export async function lookupPort(
   name: string,
-  options: EpmdRequestOptions = {},
+  options: EpmdRequestOptions | string = {},
 ): Promise<EpmdNodeInfo | undefined> {
   return await ask(encodePort2Request(name), port2Format, options);
 }
 
 /**
  * Lists all registered nodes, newest first (the NAMES request).
+ * @param options may be just the host
  * @throws IsthmusError the same errors as {@link lookupPort}, and `EPMD_REPLY_TOO_LARGE`
  */
-export async function listNames(options: EpmdRequestOptions = {}): Promise<EpmdNames> {
+export async function listNames(options: EpmdRequestOptions | string = {}): Promise<EpmdNames> {
   return await ask(encodeNamesRequest(), namesFormat, options);
 }
 
-async function ask<T>(request: Buffer, format: ReplyFormat<T>, options: EpmdRequestOptions): Promise<T> {
-  const { reply, socket } = await exchange(request, format, options);
+async function ask<T>(
+  request: Buffer,
+  format: ReplyFormat<T>,
+  options: EpmdRequestOptions | string,
+): Promise<T> {
+  const { reply, socket } = await exchange(request, format, hostOptions(options));
   discard(socket);
   return reply;
 }
