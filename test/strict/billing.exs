@@ -31,6 +31,7 @@ defmodule Billing.Api do
   def hang, do: Process.sleep(:infinity)
   def book(message), do: GenServer.call(Billing.Ledger, {:crash, message})
   def refund, do: GenServer.call(Billing.Refunds, :refund)
+  def delegate, do: :erpc.call(node(), Process, :sleep, [1000], 1)
   def leader, do: Process.group_leader()
 
   def say(text) do

@@ -1,6 +1,10 @@
 // The promise: for every kind of failed call, `isthmus status` or the serving node's log names the cause. If a call never
 // leaves its node, that node's log does. docs/path/when-a-call-fails.md has the same rows.
+//
+// If such a call reaches a bridge once a minute, beside one that works, an alert fires within 15 minutes.
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { firedAlerts, parseScrape, repeated } from "../support/alerts.ts";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
@@ -17,12 +21,17 @@ interface Incident {
   readonly caller?: string;
   readonly call: string;
   readonly gets: string | RegExp;
+  /** The reason that `Isthmus.Pool.try_call` returns in place of `Isthmus.Pool.call`. */
+  readonly tryCall?: string;
+  /** Undefined if no bridge sees the call, or if no route exports its function. */
+  readonly alert: string | undefined;
   readonly named: Partial<Record<Place, RegExp>>;
 }
 
 const SOON = { timeout: 60_000, interval: 100 };
 const UNDEF = /^\{:error, \{:exception, :undef, /;
 const UNSERVED = "{:exit, {:noproc, {:function, Billing.Api, :hello, 0}}}";
+const [NO_BRIDGE, DENIED, LIMIT] = ["no_bridge", "denied", "limit"].map((why) => `{:not_started, :${why}}`);
 const NO_READY_NODE = /No Isthmus bridge serves Billing.Api.hello\/0.*none of its nodes is ready/;
 
 const api = (name: string, args = "", timeoutMs = 60_000) =>
@@ -35,6 +44,8 @@ const INCIDENTS: readonly Incident[] = [
     name: "the function raises",
     call: api("charge", "7"),
     gets: '{:error, {:exception, %RuntimeError{message: "RuntimeError"}, []}}',
+    tryCall: '{:failed, %RuntimeError{message: "RuntimeError"}}',
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.charge\/1 on billing1@.*\n.*error RuntimeError at Billing.Api:charge\/1, line \d+/,
       servingLog:
@@ -42,9 +53,18 @@ const INCIDENTS: readonly Incident[] = [
     },
   },
   {
+    name: "the function raises, and was called through rex",
+    call: ':rpc.block_call(:"in_shop@127.0.0.1", Billing.Api, :total, [7])',
+    gets: "{:badrpc, {:EXIT, {:function_clause, []}}}",
+    alert: "IsthmusCallsFail",
+    named: { status: /Billing.Api.total\/1 on billing1@.*\n.*error function_clause/ },
+  },
+  {
     name: "the function exits",
     call: api("refund"),
     gets: "{:exit, {:exception, {:noproc, []}}}",
+    tryCall: "{:failed, {:noproc, []}}",
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.refund\/0 on billing1@.*\n.*exit noproc/,
       servingLog: /:noproc, \{GenServer, :call, \[Billing.Refunds.*\n.*Billing.Api.refund\/0/,
@@ -54,12 +74,16 @@ const INCIDENTS: readonly Incident[] = [
     name: "the function exits on purpose",
     call: api("leave", ":closed"),
     gets: "{:exit, {:exception, :closed}}",
+    tryCall: "{:failed, :closed}",
+    alert: "IsthmusCallsFail",
     named: { status: /Billing.Api.leave\/1 on billing1@.*\n.*exit closed/ },
   },
   {
     name: "the function throws",
     call: api("toss", '"no stock"'),
     gets: "{:error, {:exception, :nocatch, []}}",
+    tryCall: "{:failed, :nocatch}",
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.toss\/1 on billing1@.*\n.*throw nocatch/,
       servingLog: /"no stock".*\n.*Billing.Api.toss\/1/,
@@ -69,33 +93,49 @@ const INCIDENTS: readonly Incident[] = [
     name: "the function hangs",
     call: api("hang", "", 300),
     gets: "{:error, {:erpc, :timeout}}",
+    tryCall: ":timeout",
+    alert: "IsthmusCallsFail",
     named: { status: /Billing.Api.hang\/0 on billing1@.*\n.*the caller stopped waiting/ },
   },
   {
     name: "the function is killed",
     call: api("die", ":kill"),
     gets: "{:exit, {:signal, :killed}}",
+    tryCall: "{:failed, :killed}",
+    alert: "IsthmusCallsFail",
     named: { status: /Billing.Api.die\/1 on billing1@.*\n.*exit killed/ },
   },
   {
     name: "the server behind the function crashes",
     call: api("book", '"the books are closed"'),
     gets: "{:exit, {:exception, {:error, []}}}",
+    tryCall: "{:failed, {:error, []}}",
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.book\/1 on billing1@.*\n.*at Billing.Ledger:handle_call\/3/,
       servingLog: /Billing.Ledger terminating\n.*the books are closed/,
     },
   },
   {
+    name: "a call inside the function fails",
+    call: api("delegate"),
+    gets: "{:error, {:exception, :erpc, []}}",
+    tryCall: "{:failed, :erpc}",
+    alert: "IsthmusCallsFail",
+    named: { status: /Billing.Api.delegate\/0 on billing1@.*\n.*error timeout in a nested call/ },
+  },
+  {
     name: "an exported server hangs",
     call: ledger(":hang", 1000),
     gets: /^\{:exit, \{:timeout, /,
+    alert: "IsthmusCallsFail",
     named: { status: /Billing.Ledger on billing1@.*\n.*the caller stopped waiting/ },
   },
   {
     name: "an exported server crashes",
     call: ledger('{:crash, "the ledger is full"}'),
     gets: /^\{:exit, \{\{:error, \[\]\}, /,
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Ledger on billing1@.*\n.*exited before it answered/,
       servingLog: /Billing.Ledger terminating\n.*the ledger is full/,
@@ -105,18 +145,23 @@ const INCIDENTS: readonly Incident[] = [
     name: "the function is not exported",
     call: "Isthmus.Pool.call(Billing.Admin, :reset, [])",
     gets: "{:exit, {:noproc, {:function, Billing.Admin, :reset, 0}}}",
+    tryCall: NO_BRIDGE,
+    alert: undefined,
     named: { callingLog: /No Isthmus bridge serves Billing.Admin.reset\/0.*no route exports it/ },
   },
   {
     name: "the function is not exported, and the caller names the bridge",
     call: ':erpc.call(:"in_shop@127.0.0.1", Billing.Admin, :reset, [])',
     gets: UNDEF,
+    alert: undefined,
     named: { status: /No route or rule exports this function.*function: "Billing.Admin:reset\/0"/s },
   },
   {
     name: "the function is not deployed yet",
     call: api("brand_new"),
     gets: UNDEF,
+    tryCall: "{:failed, :undef}",
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.brand_new\/0 on billing1@.*\n.*\n.*does not have that function/,
       servingLog: /function Billing.Api.brand_new\/0 is undefined/,
@@ -126,6 +171,8 @@ const INCIDENTS: readonly Incident[] = [
     name: "the function has another arity",
     call: api("charge", "7, 8"),
     gets: UNDEF,
+    tryCall: "{:failed, :undef}",
+    alert: "IsthmusCallsFail",
     named: {
       status: /Billing.Api.charge\/2 on billing1@.*\n.*\n.*Check its arity/,
       servingLog: /function Billing.Api.charge\/2 is undefined/,
@@ -135,12 +182,16 @@ const INCIDENTS: readonly Incident[] = [
     name: "the route has another arity",
     call: "Isthmus.Pool.call(Billing.Files, :upload, [1, 2])",
     gets: "{:exit, {:noproc, {:function, Billing.Files, :upload, 2}}}",
+    tryCall: NO_BRIDGE,
+    alert: undefined,
     named: { callingLog: /Billing.Files.upload\/2.*only with arity 1/ },
   },
   {
     name: "the request has an unlisted struct",
     call: api("echo", "%{__struct__: Shop.Order}"),
     gets: UNDEF,
+    tryCall: DENIED,
+    alert: "IsthmusSignalsDenied",
     named: { status: /denied .*Billing.Api.echo\/1 from shop1@.*\n.*Shop.Order.*structs/ },
   },
   {
@@ -148,18 +199,24 @@ const INCIDENTS: readonly Incident[] = [
     caller: "partner1",
     call: api("echo", ":express"),
     gets: UNDEF,
+    tryCall: DENIED,
+    alert: "IsthmusSignalsDenied",
     named: { status: /denied .*Billing.Api.echo\/1 from partner1@.*\n.*atoms.*express/ },
   },
   {
     name: "the request has a fun",
     call: api("echo", "&String.upcase/1"),
     gets: UNDEF,
+    tryCall: DENIED,
+    alert: "IsthmusSignalsDenied",
     named: { status: /denied .*Billing.Api.echo\/1 from shop1@.*\n.*denies funs.*funs: true/ },
   },
   {
     name: "the request exceeds max_bytes",
     call: 'Isthmus.Pool.call(Billing.Files, :upload, [String.duplicate("a", 2000)], 60_000)',
     gets: "{:error, {:erpc, :system_limit}}",
+    tryCall: LIMIT,
+    alert: "IsthmusSignalsDenied",
     named: { status: /Billing.Files.upload\/1 from shop1@.*\n.*max_bytes of routes\[1\]/ },
   },
   {
@@ -167,12 +224,19 @@ const INCIDENTS: readonly Incident[] = [
     caller: "partner1",
     call: api("echo", 'String.duplicate("a", 2_000_000)'),
     gets: "{:error, {:erpc, :system_limit}}",
+    tryCall: LIMIT,
+    alert: "IsthmusSignalsDenied",
     named: { status: /from partner1@.*\n.*max_bytes/ },
   },
   {
     name: "the requests exceed rate",
-    call: "for _ <- 1..100, do: Isthmus.Pool.call(Billing.Files, :export, [], 60_000)",
+    // The alert needs more than one refusal a second on a bridge.
+    call: `for _ <- 1..400, do: Isthmus.Pool.try_call(Billing.Files, :export, [], 60_000)
+      Enum.find(Stream.map(1..100, fn _ -> Isthmus.Pool.call(Billing.Files, :export, [], 60_000) end),
+        &match?({:error, _}, &1))`,
     gets: "{:error, {:erpc, :system_limit}}",
+    tryCall: LIMIT,
+    alert: "IsthmusSignalsDenied",
     named: { status: /Billing.Files.export\/0 from shop1@.*\n.*rate of routes\[2\]/ },
   },
   {
@@ -183,6 +247,8 @@ const INCIDENTS: readonly Incident[] = [
     },
     call: api("hello", "", 300),
     gets: "{:error, {:erpc, :timeout}}",
+    tryCall: ":timeout",
+    alert: "IsthmusNodeSilent",
     named: { status: /not answering: billing1@/ },
   },
   {
@@ -194,7 +260,12 @@ const INCIDENTS: readonly Incident[] = [
     },
     call: api("hello"),
     gets: UNSERVED,
-    named: { status: /billing1@127.0.0.1 \(HANDSHAKE_COOKIE_REJECTED\)/, callingLog: NO_READY_NODE },
+    tryCall: NO_BRIDGE,
+    alert: "IsthmusRouteUnserved",
+    named: {
+      status: /billing1@127.0.0.1 \(HANDSHAKE_COOKIE_REJECTED\)\n.*127.0.0.1:\d+.*cookies/,
+      callingLog: NO_READY_NODE,
+    },
   },
   {
     name: "the node boots",
@@ -205,15 +276,25 @@ const INCIDENTS: readonly Incident[] = [
     },
     call: api("hello"),
     gets: UNSERVED,
+    tryCall: NO_BRIDGE,
+    alert: "IsthmusRouteUnserved",
     named: { status: /cannot call Billing.Api.\*.*'ready' is not running/, callingLog: NO_READY_NODE },
   },
   {
     name: "no bridge has found the calling node",
-    cause: () => startNode("shop2"),
+    async cause() {
+      await startNode("shop2");
+      await elixir(nodes.get("shop2")!, 'Node.connect(:"shop1@127.0.0.1")');
+    },
     caller: "shop2",
     call: api("hello"),
     gets: UNSERVED,
-    named: { callingLog: /No bridge has found this node.*`discovery` lists shop2@127.0.0.1/ },
+    tryCall: NO_BRIDGE,
+    alert: undefined,
+    named: {
+      status: /not found\n +shop +shop2@127.0.0.1\n/,
+      callingLog: /No bridge has found this node.*`discovery` lists shop2@127.0.0.1/,
+    },
   },
   {
     name: "the node stops",
@@ -223,7 +304,12 @@ const INCIDENTS: readonly Incident[] = [
     },
     call: api("hello"),
     gets: UNSERVED,
-    named: { status: /billing1@127.0.0.1 \(NODE_NOT_REGISTERED\)/, callingLog: NO_READY_NODE },
+    tryCall: NO_BRIDGE,
+    alert: "IsthmusRouteUnserved",
+    named: {
+      status: /billing1@127.0.0.1 \(NODE_NOT_REGISTERED\)\n.*epmd at 127.0.0.1:\d+/,
+      callingLog: NO_READY_NODE,
+    },
   },
 ];
 
@@ -270,6 +356,8 @@ async function read(place: Place, caller: Beam): Promise<string> {
   await status.ended;
   return status.output;
 }
+
+const scrape = async () => parseScrape((await bridge.get("/metrics")).text);
 
 const bridgesFor = (caller: string, service: string) =>
   elixir(nodes.get(caller)!, `length(Isthmus.Pool.bridges(${service}))`);
@@ -319,10 +407,15 @@ it("a healthy bridge shows none of the causes", async () => {
 
   const status = await read("status", billing());
   expect(status).toContain("shop -> billing Billing.Api.*: billing1@127.0.0.1");
+  expect(status).toContain("boundary    strict");
   expect(status).not.toMatch(/cannot|failed|denied|abandoned|seat|incarnation|default:|routes\[/);
 });
 
-it.each(INCIDENTS)("$name", { timeout: 240_000 }, async ({ cause, caller = "shop1", call, gets, named }) => {
+it.each(INCIDENTS)("$name", { timeout: 240_000 }, async (incident) => {
+  const { cause, caller = "shop1", call, gets, tryCall, alert, named } = incident;
+  const before = await scrape();
+  expect(await elixir(nodes.get("shop1")!, api("hello"))).toBe(":hello");
+
   await cause?.();
   const node = nodes.get(caller)!;
   const earlier = { status: 0, servingLog: billing().output.length, callingLog: node.output.length };
@@ -331,4 +424,19 @@ it.each(INCIDENTS)("$name", { timeout: 240_000 }, async ({ cause, caller = "shop
 
   for (const [place, pattern] of Object.entries(named) as [Place, RegExp][])
     await expect.poll(async () => (await read(place, node)).slice(earlier[place]), SOON).toMatch(pattern);
+
+  // Only one of the three bridges is real, and it knows that it is alone.
+  const fired = firedAlerts(repeated(before, await scrape())).filter((name) => name !== "IsthmusPoolAlone");
+  if (alert === undefined) expect(fired).toEqual([]);
+  else expect(fired).toContain(alert);
+
+  if (!call.includes("Pool.call(")) return;
+  // The first call may have crashed the server.
+  if (cause === undefined) await elixir(billing(), "Billing.Ledger.start()");
+  const tried = `{:error, %Isthmus.Pool.Error{reason: reason}} = (${call.replace("Pool.call(", "Pool.try_call(")})`;
+  expect(await elixir(node, `${tried}; reason`)).toBe(tryCall);
+});
+
+it("the manual says how to notice the incidents that no bridge sees", () => {
+  expect(readFileSync(`${root}docs/path/operate.md`, "utf8")).toMatch(/caller's\s+telemetry/);
 });

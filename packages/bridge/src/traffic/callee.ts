@@ -40,11 +40,11 @@ export class Callee {
     from.audit.abandoned({ cluster: to.id, to: from.id, node, operation: "reply", target: this.#target }, ms);
   }
 
-  /** @param isSpawn whether the call has started a function */
-  failed(outcome: Outcome, isSpawn: boolean): void {
+  /** @param isFunction whether the call has started a function */
+  failed(outcome: Outcome, isFunction: boolean): void {
     const { to, policy } = this.#direction;
     // The strict boundary records such a failure when it builds it, together with its kind and its place.
-    const isBuilt = isSpawn && policy.boundary === "strict" && !to.isRemote;
+    const isBuilt = isFunction && policy.boundary === "strict" && !to.isRemote;
     if (isBuilt && (outcome === "error" || outcome === "exit")) return;
 
     const reason = this.#reasonFor(outcome);
