@@ -9,7 +9,8 @@ serve() -> register(?READY, spawn(timer, sleep, [infinity])).
 
 unserve() -> exit(whereis(?READY), kill).
 
-call() -> catch isthmus_pool:call(?API, charge, [42], 30000).
+%% Uses both functions, so that each has figures in the dashboard.
+call() -> catch min(isthmus_pool:call(?API, charge, [42], 30000), isthmus_pool:call(?API, limit, [], 30000)).
 
 bridges() -> length(isthmus_pool:bridges({function, ?API, charge, 1})).
 
