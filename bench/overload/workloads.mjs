@@ -1,7 +1,7 @@
 // The rows of bench/overload.mjs. The load always starts on shop1, and the bystanders run on shop1 and shop2.
 //
 //   sites       1 if one bridge stands beside the shop, and 2 if the line carries a trunk
-//   mbit        the line's rate in each direction. Without it, all run on one host, and the bridge is the bottleneck
+//   mbit        the line's rate in each direction. Without it, everything runs on loopback
 //   load        `count` messages for each receiver, spread over `ms`, from one process or each from its own
 //   calls       what the bystanders do, if they do not make small calls to another server on billing1
 //   receivers   the number of nodes in billing

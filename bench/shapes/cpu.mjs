@@ -1,5 +1,5 @@
-// Measures what an untrusted request of 1 MiB costs the node that gets it, for the worst shapes that we know. Each
-// request has as much of its shape as the bridge allows. The node is the `erl` in PATH.
+// Measures what an untrusted request of 1 MiB costs the node that gets it, for the worst shapes that we know.
+// Each request has as much of its shape as the bridge allows. The node is the `erl` in PATH.
 import { startNode } from "@isthmus/core";
 import { epmdResolver } from "@isthmus/epmd-client";
 import { encode, tuple } from "@isthmus/etf";
@@ -13,7 +13,7 @@ const FIELDS = ["id", "name", "sku", "qty", "price", "tax", "unit", "note"];
 
 const repeated = (term, bytes) => times(bytes / (encode(term).length - 1), () => term);
 const mapOf = (keys) => new Map(keys.map((key) => [key, []]));
-/** A node sorts up to 32 keys by insertion, which takes longest if they descend and differ only at their end. */
+/** A node sorts up to 32 keys by insertion, which is slowest if they descend and differ only at the end. */
 const descending = (make) => mapOf(times(32, (i) => make(32 - i)));
 const asHashedKey = (inner) => mapOf([...times(32, (i) => i), inner]);
 const asSortedKeys = (inner) => descending((i) => tuple(inner, i));

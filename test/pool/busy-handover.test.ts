@@ -1,5 +1,5 @@
-// Before 25.3.2.10 and 26.2.3, a node can hang if an exit signal with a tuple ends a process that several other
-// nodes watch, while a connection is busy. A seat's sleeper is such a process, and Debian 12 has such a release.
+// Before 25.3.2.10 and 26.2.3, a node can hang if an exit signal with a tuple ends a process that several
+// nodes watch, while a connection is busy. A seat's sleeper is such a process, and Debian 12 is affected.
 import { expect, it, onTestFinished } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
 import { eventually, exported, formed, poolNode, stop } from "../support/pool-scene.ts";

@@ -1,4 +1,4 @@
-# The serving application in incidents.test.ts and reports.test.ts.
+# The serving application in incidents.debian.test.ts and reports.test.ts.
 
 defmodule Billing.Card do
   @derive {Inspect, except: [:number]}

@@ -6,7 +6,7 @@ import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
-/** The nodes of a cluster are asked in turn, and may not all have the same peers. So an answer counts this long. */
+/** Nodes are asked in turn, and may not all have the same peers. So an answer counts this long. */
 const RECENT_MS = 15_000;
 /** A node chooses the names in its answer. */
 const MAX_NAMES = 20;

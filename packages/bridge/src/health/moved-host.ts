@@ -6,7 +6,7 @@ import type { Connection } from "@isthmus/core";
 import { addressesOf, isOwnHost } from "@isthmus/epmd-client/internal";
 import { IsthmusError } from "@isthmus/wire";
 
-/** How often a silent node's host is resolved. Noticing the silence may already have taken over ten seconds. */
+/** How often a silent node's host is resolved. Noticing the silence may already have taken ten seconds. */
 export const RESOLVE_MS = 1000;
 
 /** Closes a connection that we have dialed by name, if that name now leads only to other addresses. */

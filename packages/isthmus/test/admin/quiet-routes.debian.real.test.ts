@@ -1,4 +1,4 @@
-// Where the alerts about calls draw their lines. test/strict/incidents.test.ts gives them real metrics.
+// Where the alerts about calls draw their lines. test/strict/incidents.debian.test.ts has real metrics.
 import { expect, it } from "vitest";
 import { firedAlerts, parseScrape, repeated } from "../../../../test/support/alerts.ts";
 

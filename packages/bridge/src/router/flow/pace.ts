@@ -8,7 +8,7 @@ export const TICK_MS = 10;
  * How many slow windows in a row are allowed after a fast one. A long line stutters when it loses a packet.
  */
 const SITE_SLOW_WINDOWS = 3;
-/** With this decay in each tick, `#recentBytes` holds the bytes of about ten ticks, or one window of a node. */
+/** With this decay in each tick, `#recentBytes` covers about ten ticks, or one window of a node. */
 const DECAY = 0.9;
 
 /**

@@ -17,7 +17,7 @@ import { THRESHOLDS } from "./thresholds.ts";
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** Where the fields of a record start. */
 const RECORD = { since: 0, queued: 8, header: 16, chargedBytes: 18, size: 20, body: 22 };
-/** How many of a block's newest headers are tried. A sender alternates among a few, and each try costs time. */
+/** How many of the newest headers are tried. A sender alternates among a few, and each try costs time. */
 const RECENT_HEADERS = 16;
 /** The measured sizes of the objects. `shared` is the state of a message that goes to several nodes. */
 const OBJECT_BYTES = { block: 600, header: 450, shared: 300 };
