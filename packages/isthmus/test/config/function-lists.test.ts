@@ -84,6 +84,16 @@ describe("a rule for audit or trace", () => {
     expect(warnings.filter(({ key }) => key.startsWith("routes"))).toEqual([]);
   });
 
+  it.each(["operations: call", "max_bytes: 9", "rate: { per_second: 1 }"])(
+    "must repeat the route's %s",
+    async (key) => {
+      const file = (more) =>
+        `${HEAD}${route(["Api.a/0"], key)}policy: [{ action: allow, to: billing, rpc: Api.a/0, audit: true, ${more} }]`;
+      expect(await refusalOf(load(file("")))).toContain(`policy[0] lacks the key ${key.split(":")[0]}`);
+      expect((await load(file(key))).warnings).toEqual([]);
+    },
+  );
+
   it("gets a warning if its nodes override the route's ready", async () => {
     expect((await withRule("rpc: Api.b/0, nodes: b@h")).warnings).toMatchObject([{ key: "routes[0].ready" }]);
     expect((await withRule("rpc: Api.c/0, nodes: b@h")).warnings).toEqual([]);
