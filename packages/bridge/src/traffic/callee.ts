@@ -19,7 +19,7 @@ export class Callee {
   readonly #direction: Direction;
   readonly #caller: Connection;
   readonly #node: Atom | undefined;
-  readonly #target: string;
+  readonly target: string;
 
   constructor({ direction, source, node, calledFunction, route, to }: Delivery) {
     // A via name has already been resolved to a pid, so take the name from the route.
@@ -27,7 +27,7 @@ export class Callee {
     this.#direction = direction;
     this.#caller = source;
     this.#node = node;
-    this.#target = calledFunction?.mfa ?? (name instanceof Atom ? name.text : "a process");
+    this.target = calledFunction?.mfa ?? (name instanceof Atom ? name.text : "a process");
   }
 
   answered(ms: number): void {
@@ -37,7 +37,7 @@ export class Callee {
   abandoned(ms: number): void {
     const { from, to } = this.#direction;
     const node = (this.#node ?? to.self).text;
-    from.audit.abandoned({ cluster: to.id, to: from.id, node, operation: "reply", target: this.#target }, ms);
+    from.audit.abandoned({ cluster: to.id, to: from.id, node, operation: "reply", target: this.target }, ms);
   }
 
   /** @param isFunction whether the call has started a function */
@@ -60,6 +60,6 @@ export class Callee {
   #add(problem: { kind: "slow"; ms: number } | { kind: "failed"; reason: string }): void {
     const { from, to } = this.#direction;
     const node = this.#node?.text;
-    from.audit.callProblems.add({ ...problem, from: from.id, to: to.id, node, target: this.#target });
+    from.audit.callProblems.add({ ...problem, from: from.id, to: to.id, node, target: this.target });
   }
 }

@@ -1,6 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { isAnswer } from "../router/relations/call.ts";
 import type { Outcome } from "../tracing/span.ts";
+import { ErringFunctions } from "./erring-functions.ts";
 import { DECAY, type RecentCalls } from "./traffic.ts";
 
 /** A call counts for the whole service for this long. Long polls would otherwise outweigh all real work. */
@@ -28,6 +29,7 @@ export class NodeLoad implements RecentCalls {
   spacing = 0;
   /** The number of this node's last call among the calls of the service. */
   lastCall = 0;
+  readonly erring = new ErringFunctions();
   readonly #service: { failures: number };
   readonly #batches: CallBatch[] = [];
 
@@ -50,7 +52,7 @@ export class NodeLoad implements RecentCalls {
   }
 
   /** @param returnedError whether the function has returned `{error, _}` */
-  ended(batch: CallBatch, outcome: Outcome, returnedError: boolean): void {
+  ended(batch: CallBatch, mfa: string, outcome: Outcome, returnedError: boolean): void {
     // An expired batch has already been subtracted.
     if (batch.inFlight > 0) {
       batch.inFlight--;
@@ -64,8 +66,11 @@ export class NodeLoad implements RecentCalls {
     this.#service.failures += failures;
     this.recent = this.recent * DECAY + 1;
     this.recentFailures = this.recentFailures * DECAY + failures;
+
+    const isError = returnedError || failures > 0;
     this.results = this.results * DECAY + 1;
-    this.errors = this.errors * DECAY + (returnedError ? 1 : failures);
+    this.errors = this.errors * DECAY + Number(isError);
+    this.erring.record(mfa, isError);
   }
 
   /** @param fading the share of their weight that earlier results keep */

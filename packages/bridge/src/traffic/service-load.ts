@@ -4,7 +4,8 @@
 // A node that answers with errors at once always looks idle, and `least_busy` would send it most calls. Errors
 // are also ordinary results, though, such as a declined card. So a node is throttled only if it returns
 // significantly more of them than the other nodes. It then gets a fixed fraction of the calls at most, however
-// busy the others are, and those calls show when it has recovered.
+// busy the others are, and those calls show when it has recovered. The functions that still work on that
+// node are not throttled (see `erring-functions.ts`).
 
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
@@ -48,14 +49,15 @@ export class ServiceLoad {
     return load.started(this.#reviewedAt);
   }
 
-  isThrottled(node: Atom): boolean {
-    return (this.nodes.get(node)?.spacing ?? 0) > 0;
+  isThrottled(node: Atom, mfa: string): boolean {
+    const load = this.nodes.get(node);
+    return load !== undefined && load.spacing > 0 && load.erring.includes(mfa);
   }
 
-  /** Whether a throttled node has had its last call too recently to get the next one. */
-  mustWait(node: Atom): boolean {
+  /** Whether a throttled node has had its last call too recently to get this one. */
+  mustWait(node: Atom, mfa: string): boolean {
     const load = this.nodes.get(node);
-    return load !== undefined && this.#calls - load.lastCall < load.spacing;
+    return load !== undefined && this.#calls - load.lastCall < load.spacing && load.erring.includes(mfa);
   }
 
   /** Call this before a node is chosen. */

@@ -57,11 +57,50 @@ describe("over many calls", { tags: ["long"] }, () => {
     expect(nodes.filter(({ failures, failing, ejected }) => failures > 0 || failing || ejected)).toEqual([]);
   });
 
-  it.each(["least_busy", "round_robin", "first_up"])("a list with %s ejects a node", async (balance) => {
+  it.each(["least_busy", "round_robin"])("a list with %s ejects a node", async (balance) => {
     await using service = await startService(routesOf(100, { balance, ejectFailing: true, position: 0 }));
     service.work[0] = raises;
     await service.run(10);
     expect((await service.run(20))[0]).toBeLessThan(0.01);
+  });
+
+  it.each([
+    ["two routes", routesOf(2), 1],
+    ["many routes", routesOf(100), 99],
+    ["a pattern", [{ ...routesOf(1)[0], function: "api:*" }], 99],
+  ])("a busy function's errors do not keep the others from a node: %s", async (_, routes, others) => {
+    await using service = await startService(routes);
+    const healthy = [0, 0, 0];
+    for (const at of healthy.keys())
+      service.work[at] = (i) => {
+        if (i === 0) return at === 1 ? declines() : OK;
+        healthy[at]++;
+        return service.takes(250)();
+      };
+
+    const choose = () => (service.random() < 0.8 ? 0 : 1 + Math.floor(others * service.random()));
+    await service.run(60, { choose });
+    expect(healthy[1]).toBeGreaterThan(0.8 * healthy[0]);
+  });
+
+  it.each(["least_busy", "round_robin"])("%s pins no function of a list to one node", async (balance) => {
+    await using service = await startService(routesOf(3, { balance, position: 0 }));
+    service.work.fill((i) => (i === 0 ? raises() : OK));
+    let calls = 0;
+    await service.run(10, { choose: () => calls++ % 3 });
+
+    const [, healthy] = service.clusters.bridge.status().targets;
+    for (const { answered } of healthy.nodes) expect(answered).toBeGreaterThan(15);
+    expect(service.logged("node failing")).toEqual([]);
+  });
+
+  it("one function's failures do not move a first_up list to its standby", async () => {
+    await using service = await startService(
+      routesOf(2, { balance: "first_up", ejectFailing: true, position: 0 }),
+    );
+    service.work.fill((i) => (i === 0 ? raises() : OK));
+    for (let i = 0; i < 6; i++) await service.call(0);
+    expect(await service.run(1, { choose: () => 1 })).toEqual([1, 0, 0]);
   });
 
   it("only the routes with ejectFailing eject", async () => {

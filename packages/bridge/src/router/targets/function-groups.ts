@@ -71,11 +71,13 @@ export class FunctionGroups {
 }
 
 /**
- * Routes with `least_busy` form one service if they lead to the same nodes, and any other list is a service of
- * its own. Each calling cluster has its own services, so that its calls cannot steer those of another.
+ * Routes with `least_busy` form one service if they lead to the same nodes, and so does each list with
+ * `round_robin`. With `first_up`, there is no other node to show that a function fails everywhere.
+ *
+ * Each calling cluster has its own services, so that its calls cannot steer those of another.
  */
 function serviceKey([{ id, to, isRemote, nodes, ready, balance }, functions]: Route): string[] {
-  if (isRemote) return [];
+  if (isRemote || balance === "first_up") return [];
   if (balance === "least_busy") return [JSON.stringify([to, nodes.toSorted(), ready])];
   return functions.length > 1 ? [JSON.stringify([to, nodes, ready, id])] : [];
 }
