@@ -83,7 +83,7 @@ const bridgeLogs = (): Promise<string> => shell("cat /var/lib/isthmus@*.log || t
 
 /** Waits until both bridges would send calls to both nodes of billing. */
 async function bothServe(): Promise<void> {
-  const route = `Billing.Api.charge/1: ${BILLINGS.join(", ")}\n`;
+  const route = new RegExp(`route .*Billing.Api.charge/1.*: ${BILLINGS.join(", ")}\n`);
   await expect.poll(async () => (await status()).split(route), SOON).toHaveLength(3);
 }
 
@@ -253,7 +253,7 @@ describeNetwork("the path", () => {
       });
     });
 
-  // test/strict/incidents.test.ts has the other rows of that page.
+  // test/strict/incidents.debian.test.ts has the other rows of that page.
   it("shows failed calls as the last page quotes them", async () => {
     const quoted = (part: string): string => printed("when-a-call-fails", part).trim();
     const failure = (call: string): Promise<string> =>
