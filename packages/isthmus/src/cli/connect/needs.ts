@@ -7,7 +7,14 @@ import {
   type PolicyRule,
   type RouteOptions,
 } from "@isthmus/bridge";
-import { pubSubOf, pubSubOfWorker, ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
+import {
+  entryId,
+  pubSubOf,
+  pubSubOfWorker,
+  ruleId,
+  validFunctionPattern,
+  viaOf,
+} from "@isthmus/bridge/internal";
 import { type Pattern, pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
 import { atom, Pid } from "@isthmus/etf";
 import { isIsthmusError, nearest, registeredName, writtenName } from "@isthmus/wire";
@@ -45,14 +52,18 @@ export function covers({ nodes }: Pick<Need, "nodes">, node: string): boolean {
 }
 
 export function needsOf(config: BridgeConfig): Need[] {
+  const ids = config.routes.map((route, i) => entryId("routes", route, i));
   return [
-    ...config.routes.flatMap((route) => routeNeeds(route, isRemote(config.clusters[route.to]!))),
+    // The functions of a list share their `ready`, so only the last one reports it.
+    ...config.routes.flatMap((route, i) =>
+      routeNeeds(route, isRemote(config.clusters[route.to]!), ids[i] !== ids[i + 1]),
+    ),
     ...config.policy.flatMap((rule, index) => ruleNeeds(rule, index, Object.keys(config.clusters))),
     ...config.groups.flatMap(pubSubNeeds),
   ];
 }
 
-function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean): Need[] {
+function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean, reportsReady: boolean): Need[] {
   const title = `${route.from} -> ${route.to} ${route.function ?? route.name}`;
   const place = { clusters: [route.to], nodes: route.nodes?.map(pattern) };
   const process = { ...place, kind: "process", onEveryNode: false } as const;
@@ -60,7 +71,7 @@ function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean): Need[] {
     route.function === undefined
       ? { ...process, title, find: viaName(route, place, isAtOtherSite) ?? localName(route.name) }
       : { ...place, title, kind: "function", onEveryNode: true, find: exported(route.function) };
-  if (route.ready === undefined) return [main];
+  if (route.ready === undefined || !reportsReady) return [main];
   return [main, { ...process, title: `${title}, ready: ${route.ready}`, find: localName(route.ready) }];
 }
 
