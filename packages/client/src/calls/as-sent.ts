@@ -1,17 +1,11 @@
 // The result of `stringKeys` keeps the type of its argument, so that programs can go on using it as that. It
 // is sent as a Map, though, and these types let a call compare that Map with the spec.
 
-import type { KeywordOf, MADE, Made, TupleOf, Unconverted } from "../values/make.ts";
+import type { KeywordOf, Made, MadeBy, TupleOf, Unconverted } from "../values/make.ts";
 
 /** Recursive types would otherwise exceed the compiler's limit. */
 export type MaxDepth = 8;
 export type Plain = { readonly [name: string]: unknown };
-
-export type MarkOf<Value, Key extends symbol> = Key extends keyof Value
-  ? Value[Key] extends string | undefined
-    ? NonNullable<Value[Key]>
-    : "none"
-  : "none";
 
 /** Whether the arguments `Given` are assignable to `Wanted`, as they are typed or as they are sent. */
 export type Fits<Given, Wanted> = Given extends Wanted ? true : AsSent<Given> extends Wanted ? true : false;
@@ -20,13 +14,13 @@ export type Fits<Given, Wanted> = Given extends Wanted ? true : AsSent<Given> ex
 type AsSent<Value, Path extends unknown[] = []> = Path["length"] extends MaxDepth
   ? Value
   : Value extends object
-    ? MarkOf<Value, typeof MADE> extends "string keys"
+    ? MadeBy<Value> extends "string keys"
       ? Value & AsMaps<Value>
       : ContainerAsSent<Value, [...Path, 0]>
     : Value;
 
 type ContainerAsSent<Value, Path extends unknown[]> =
-  MarkOf<Value, typeof MADE> extends "tuple"
+  MadeBy<Value> extends "tuple"
     ? Value extends TupleOf<infer Elements extends unknown[]> & Made<"tuple">
       ? TupleOf<PartsAsSent<Elements, Path>>
       : Value

@@ -10,8 +10,8 @@
 //
 // Types without `Sent`, such as handwritten ones, accept whatever is assignable to them.
 
-import type { MADE, TupleOf } from "../values/make.ts";
-import type { Fits, MarkOf, MaxDepth, Plain } from "./as-sent.ts";
+import type { MadeBy, TupleOf } from "../values/make.ts";
+import type { Fits, MaxDepth, Plain } from "./as-sent.ts";
 
 declare const SENT: unique symbol;
 
@@ -19,9 +19,22 @@ declare const SENT: unique symbol;
  * Marks an argument type in the output of `isthmus types`. It says whether `Value` fits the spec only if it
  * was received, or describes a new map.
  */
-export type Sent<How extends "received" | "atom keys" | "mixed keys", Value> = Value & {
-  readonly [SENT]?: How;
-};
+export type Sent<How extends "received" | "atom keys" | "mixed keys", Value> = Value & SentMark<How>;
+
+/** A protected member stays out of `keyof`, `Required` and spreads. */
+export declare class SentMark<How> {
+  protected readonly [SENT]?: How;
+}
+type HowSent<Wanted> = Wanted extends SentMark<infer How> ? (unknown extends How ? "none" : How) : "none";
+
+/** The arguments that are worth checking. An object may fit a spec only as it is sent, as with `stringKeys`. */
+export type Candidates<Wanted> =
+  | Wanted
+  | {
+      [Index in keyof Wanted]:
+        | Wanted[Index]
+        | ([Extract<Wanted[Index], object>] extends [never] ? never : object);
+    };
 
 /**
  * The type of a call's `args`. The first member only guides the inference of `Given`. The second is an indexed
@@ -58,11 +71,7 @@ interface UseAtomOrStringKeysOrLike {
 type Literal = readonly [unknown, ...unknown[]];
 
 /** The members of the union `Wanted` that have one of these marks. */
-type Marked<Wanted, How> = Wanted extends unknown
-  ? MarkOf<Wanted, typeof SENT> extends How
-    ? Wanted
-    : never
-  : never;
+type Marked<Wanted, How> = Wanted extends unknown ? (HowSent<Wanted> extends How ? Wanted : never) : never;
 type NewMap<Wanted> = Marked<Wanted, "atom keys" | "mixed keys">;
 type Unmarked<Wanted> = Marked<Wanted, "none">;
 
@@ -91,11 +100,11 @@ type IsWrong<Value, Wanted, Path extends unknown[] = []> = unknown extends Value
         : true;
 
 type IsWrongObject<Value, Wanted, Path extends unknown[]> =
-  MarkOf<Value, typeof MADE> extends "string keys"
+  MadeBy<Value> extends "string keys"
     ? Fits<Value, Marked<Wanted, "none" | "mixed keys">> extends true
       ? false
       : true
-    : MarkOf<Value, typeof MADE> extends "struct"
+    : MadeBy<Value> extends "struct"
       ? Fits<Value, Unmarked<Wanted>> extends true
         ? false
         : HasWrongPart<Value, string, NewMap<Wanted>, Path>
@@ -104,7 +113,7 @@ type IsWrongObject<Value, Wanted, Path extends unknown[]> =
         : false;
 
 /** A received tuple has a brand, which an array literal lacks. */
-type IsNewArray<Value> = MarkOf<Value, typeof MADE> extends "tuple" ? true : IsArrayLiteral<Value>;
+type IsNewArray<Value> = MadeBy<Value> extends "tuple" ? true : IsArrayLiteral<Value>;
 type IsArrayLiteral<Value> = Value extends Literal
   ? Value extends TupleOf<readonly unknown[]>
     ? false

@@ -37,7 +37,9 @@ export type ArgumentsOf<Signature> = Signature extends (...args: infer Arguments
 
 /** The return type of the signature that accepts the arguments `Given`. */
 export type ResultOf<Signature, Given> = Signature extends (...args: infer Arguments) => infer Result
-  ? true extends Fits<Given, Arguments>
+  ? Given extends Arguments
     ? Result
-    : never
+    : true extends Fits<Given, Arguments>
+      ? Result
+      : never
   : never;

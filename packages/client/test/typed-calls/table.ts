@@ -86,6 +86,17 @@ export const handwritten = (client: Client<Handwritten>, json: Json, pairs: Pair
 export const untyped = (client: Client, args: unknown[]) => [client.call("m", "f", args), client.call("m", "f", [{ a: ["b"] }, stringKeys(args)])];
 export const options = <Limit extends number>(limit: Limit): KeywordOf<{ limit: number; prefix?: string }> => keyword({ limit });
 export const stubbedClient: Pick<Client<Modules>, "call"> = { call: async (_module: string, _name: string, _args: readonly unknown[]): Promise<any> => true };
+export const key = (id: number) => tuple(atom("user"), id);
+export const spreads = (filter: ShopFilterInput) => [{ ...filter }, { ...struct("X", { a: 1 }) }];
+export const labels: Record<keyof ShopFilterInput, string> = { status: "" };
+export const passesOn = async <Args extends unknown[]>(client: Client, args: Args) => (await client.call("m", "f", args)).any;
+interface ById { m: { get(id: number): string } }
+// @ts-expect-error
+export const wrongGeneric = <Id extends string>(client: Client<ById>, id: Id) => client.call("m", "get", [id]);
+// @ts-expect-error
+export const wrongList = <Name extends "get">(client: Client<ById>, name: Name, args: unknown[]) => client.call("m", name, args);
+// @ts-expect-error
+export const wrongClient = <Own extends ById>(client: Client<Own>) => client.call("m", "get", ["x"]);
 export function wraps<M extends NamesOf<Modules>, N extends NamesOf<Modules[M]>, const A extends ArgumentsOf<Modules[M][N]>>(m: M, n: N, args: A): Promise<ResultOf<Modules[M][N], A>> {
   return shop.call(m, n, args);
 }

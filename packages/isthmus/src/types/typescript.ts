@@ -317,6 +317,7 @@ ${body}`;
       named.push(`${readonly}${property(moduleText(String(name)))}${optional}: ${type}`);
     }
     const sent = (how: string, type: string): string => (scope.input ? `Sent<"${how}", ${type}>` : type);
+    if (others.length + named.length === 0) return "{}";
     if (others.length === 0) return sent("atom keys", `{ ${named.join("; ")} }`);
     // TypeScript requires the index signature to fit the named properties too, so its type is `unknown`.
     if (named.length > 0)
