@@ -63,4 +63,14 @@ defmodule Isthmus.CallsTest do
     assert {:error, reason} = :isthmus_pool.try_call(:erlang, :tl, ["secret"])
     assert :isthmus_pool.format_error(reason) == ~c"the function has not run, because no bridge serves it"
   end
+
+  test "an error's message is one short line, and runs no struct's code" do
+    list([{:isthmus, :function, :erlang, :exit, 1}])
+    now = DateTime.utc_now()
+
+    for kind <- [%{now | time_zone: "\n\e\xFF"}, %{now | calendar: IO}, %RuntimeError{message: "\n"}, 7 ** 1000] do
+      assert {:error, error} = Isthmus.Pool.try_call(:erlang, :exit, [kind])
+      assert error.message =~ ~r/\A[ -~]{1,400}\z/
+    end
+  end
 end
