@@ -5,12 +5,13 @@ import { duration } from "./rates.js";
 const LIMITS = new Map([
   ["longer than max_bytes", "max_bytes"],
   ["more than rate", "rate"],
-  ["more than max_running", "max_running"],
 ]);
 
 export function explainDenial({ target, rule, reason }) {
   if (LIMITS.has(reason))
     return `It exceeds the ${LIMITS.get(reason)} of ${rule}. Raise that limit, or send less.`;
+  if (reason === "more than max_running")
+    return `${rule} is at its max_running. Before you raise that limit, look for a slow or hanging function of that route.`;
   if (reason !== undefined) return reason;
   if (rule !== undefined && rule !== "default:deny") return `Denied by ${rule}.`;
   if (/^\S+:\S+\/\d+$/.test(target)) return "No route or rule exports this function.";

@@ -149,3 +149,12 @@ it.each([
 it("the name of an exception cannot forge a line in the caller's log", () => {
   expect(cross(`{ref, error, ${exception("A\\nB")}, []}`).arrives).toContain("A?B");
 });
+
+it.each([
+  ["timeout", "timeout"],
+  ["{not_started, no_bridge}", "no_bridge"],
+  [`{failed, ${BUILT}}`, "KeyError"],
+])("the log names the reason %s of a raised error of try_call", (reason, logged) => {
+  const error = `#{'__struct__' => 'Elixir.Isthmus.Pool.Error', '__exception__' => true, reason => ${reason}}`;
+  expect(cross(`{ref, error, ${error}, []}`).failure.kind).toBe(`error ${logged} in a nested call`);
+});

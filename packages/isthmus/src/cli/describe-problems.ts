@@ -40,15 +40,33 @@ function describeCall(problem: CallProblem): string[] {
   );
 }
 
-function describeRefused({ denials = [], drops = [] }: BridgeStatus): string[] {
+function describeRefused(bridge: BridgeStatus): string[] {
+  const { denials = [], drops = [] } = bridge;
   const recent = (all: BridgeStatus["denials"]): MergedDenial[] =>
     merged(all.filter(({ secondsAgo }) => secondsAgo < RECENT_SECONDS));
   return [
     ...limited(
-      recent(denials).map((denial) => describeDenial(denial.forwarded ? "would deny" : "denied", denial)),
+      recent(denials).map((denial) => [
+        ...describeDenial(denial.forwarded ? "would deny" : "denied", denial),
+        ...describeFullRoute(bridge, denial),
+      ]),
     ),
     ...limited(recent(drops).map((drop) => describeDenial("dropped", drop))),
   ];
+}
+
+/** The function that `max_running` has refused is often not the one that fills the route. */
+function describeFullRoute({ targets, traffic }: BridgeStatus, { rule, reason }: MergedDenial): string[] {
+  if (reason !== "more than max_running") return [];
+
+  const functions = targets
+    .filter(({ id }) => id === rule)
+    .map(({ from, to, name, nodes }) => {
+      const own = traffic.find((one) => one.from === from && one.to === to && one.name === name);
+      return { name, running: nodes.reduce((sum, { inFlight }) => sum + inFlight, own?.withoutCaller ?? 0) };
+    });
+  const [most] = functions.sort((one, other) => other.running - one.running);
+  return most?.running ? entry("", `${most.name} has the most calls running (${most.running}).`) : [];
 }
 
 function describeDenial(label: string, denial: MergedDenial): string[] {

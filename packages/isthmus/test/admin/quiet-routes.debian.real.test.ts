@@ -50,3 +50,14 @@ it.each([
 it("a busy function may fail now and then", () => {
   expect(firedAlerts(repeated(calls("api:run/1", 0, 0), calls("api:run/1", 1, 1000)))).toEqual([]);
 });
+
+const overTime = (metricsAt) => Array.from({ length: 30 }, (_, at) => metricsAt(at));
+
+it("a busy pattern may fail every four minutes", () => {
+  expect(firedAlerts([overTime((at) => calls("api:*", Math.floor(at / 4), 6000 * at))])).toEqual([]);
+});
+
+it("healthy bridges do not hide one whose calls fail", () => {
+  const bridges = [12, 0, 0].map((failed) => overTime((at) => calls("api:run/1", failed * at, 100 * at)));
+  expect(firedAlerts(bridges)).toEqual(["IsthmusCallsFail"]);
+});
