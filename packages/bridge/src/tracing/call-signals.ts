@@ -58,11 +58,18 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
   const outcome = unlessMalformed(() => {
     reader.reset(bytes, bodyStart, bodyEnd, atomRefs);
     if (!isSpawn || bytes[bodyStart] !== TAG.TUPLE) return outcomeOf(reader.atom());
-    if (reader.tupleHeader() < 3 || !(reader.term() instanceof Reference)) return undefined;
+    if (reader.tupleHeader() < 3 || !skipReference()) return undefined;
     const { text } = reader.atom();
     return text === "return" ? "ok" : EXCEPTIONS.includes(text) ? (text as Outcome) : undefined;
   });
   return outcome ?? "exit";
+}
+
+/** Every call has a reference in today's format, which is not worth decoding. @returns false for any other term */
+function skipReference(): boolean {
+  if (reader.bytes[reader.offset] !== TAG.REFERENCE) return reader.term() instanceof Reference;
+  reader.skip();
+  return true;
 }
 
 /** Whether the result in the exit reason `{Ref, return, Result}` is `error`, or a tuple that starts with it. */

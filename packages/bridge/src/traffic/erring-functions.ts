@@ -15,7 +15,7 @@ export class ErringFunctions {
 
   record(mfa: string, isError: boolean): void {
     if (!isError) {
-      this.#errorsInARow.delete(mfa);
+      if (this.#errorsInARow.size > 0) this.#errorsInARow.delete(mfa);
       this.#newSinceGoodResult = 0;
       return;
     }
