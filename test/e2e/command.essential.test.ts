@@ -100,7 +100,7 @@ routes:
     expect(wrongly.output).not.toContain("my_biscuit");
   });
 
-  it("names lists the nodes of epmd; usage errors exit with status 2", async () => {
+  it("names lists the nodes of epmd; usage errors exit with status 2", { tags: ["long"] }, async () => {
     const names = start([command, "names", "--epmd-port", String(epmds[1]!.port)]);
     expect(await names.ended).toBe(0);
     expect(names.output).toContain("billing1 at port ");

@@ -211,7 +211,7 @@ describe("a policy", () => {
   const near = (code: string) => clusters.a.eval(code);
   const refused = () => clusters.bridge.status().denied;
 
-  it("allows what its rules add to the defaults", async () => {
+  it("allows what its rules add to the defaults", { tags: ["long"] }, async () => {
     clusters = await start({
       policy: [
         { action: "allow", from: ["a"], to: ["b"], names: ["orders"], operations: ["system", "exit"] },
@@ -244,7 +244,7 @@ describe("a policy", () => {
     expect(refused()).toBe(before + 1);
   });
 
-  it("refuses operations of an exported name, at once", async () => {
+  it("refuses operations of an exported name, at once", { tags: ["long"] }, async () => {
     clusters = await start({
       policy: [
         { id: "casts-only", action: "deny", from: ["a"], to: ["b"], names: ["orders"], operations: ["call"] },
@@ -276,7 +276,7 @@ describe("a policy", () => {
     );
   });
 
-  it("limits size and rate, and answers callers", async () => {
+  it("limits size and rate, and answers callers", { tags: ["long"] }, async () => {
     clusters = await start({
       policy: [
         {
@@ -357,7 +357,7 @@ describe("a policy", () => {
     expect(JSON.stringify(clusters.lines)).not.toContain("owned");
   });
 
-  it("removes code from exit reasons", async () => {
+  it("removes code from exit reasons", { tags: ["long"] }, async () => {
     clusters = await start();
     expect(
       await near(`W = gen_server:call(${ORDERS}, {spawn_worker}), R = erlang:monitor(process, W), ok`),
@@ -373,7 +373,7 @@ describe("a policy", () => {
     );
   });
 
-  it("is reloaded without a lost connection, link or monitor", async () => {
+  it("is reloaded without a lost connection, link or monitor", { tags: ["long"] }, async () => {
     clusters = await start();
     await near(`process_flag(trap_exit, true), W = gen_server:call(${ORDERS}, {spawn_worker}), link(W),
       M = erlang:monitor(process, W), N = erlang:monitor(process, ${ORDERS})`);

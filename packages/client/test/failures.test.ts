@@ -142,7 +142,9 @@ it("writable holds a loop back while the other node reads nothing", async () => 
   await sending;
 });
 
-it("a node's drain leaves its groups, finishes accepted requests, and refuses later ones as not started", async () => {
+it("a node's drain leaves its groups, finishes accepted requests, and refuses later ones as not started", {
+  tags: ["long"],
+}, async () => {
   const { cluster, fake } = await startFake();
   const node = await cluster.start("js");
   let finish: (value?: unknown) => void;

@@ -33,7 +33,9 @@ it("a cast of any size resolves only when it has been handed to the operating sy
   await expect.poll(() => received).toBe(sent);
 });
 
-it("a cast and flushed() fail when the node does not read, and a cast when its node cannot be reached", async () => {
+it("a cast and flushed() fail when the node does not read, and a cast when its node cannot be reached", {
+  tags: ["long"],
+}, async () => {
   const { fake, open } = await startFake();
   const { pid } = fake.serve("jobs", { cast: () => undefined });
   const shop = await open();

@@ -35,7 +35,7 @@ async function run(program: string | undefined): Promise<{ node: HiddenNode; pri
   }
 }
 
-it("the first program calls a server on a BEAM and prints what it says", async () => {
+it("the first program calls a server on a BEAM and prints what it says", { tags: ["long"] }, async () => {
   await beam.eval(`register('Elixir.MyApp.Orders', spawn(fun() ->
     receive {'$gen_call', From, {place, Item, Count}} -> gen_server:reply(From, {ok, Item, Count}) end
   end))`);

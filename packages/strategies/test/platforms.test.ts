@@ -58,7 +58,9 @@ describe("ecs", () => {
       return { taskArns, ...(end < all.length && { nextToken: `${end}` }) };
     });
 
-  it("finds the own service on all pages, and describes a task only until it runs", async () => {
+  it("finds the own service on all pages, and describes a task only until it runs", {
+    tags: ["long"],
+  }, async () => {
     const tasks = [task(0, "web"), task(251, "shop", "PENDING"), task(252, "shop", "MISSING")];
     tasks.push(...Array.from({ length: 250 }, (_, i) => task(i + 1)));
     const { url, requests } = await api(tasks);
@@ -74,7 +76,7 @@ describe("ecs", () => {
     expect(JSON.parse(requests.at(-1)!.body).tasks).toEqual([`${ARN}251`, `${ARN}252`]);
   });
 
-  it("takes libcluster's options, several services and patterns", async () => {
+  it("takes libcluster's options, several services and patterns", { tags: ["long"] }, async () => {
     const { url } = await api([task(1, "shop-Ab12"), task(2, "web"), task(3, "db")]);
     const options = { cluster: "live", region: "eu-west-1", app_prefix: "app", endpoint: url };
     const factory = await loadStrategy("Cluster.EcsStrategy");

@@ -223,7 +223,7 @@ const DIRECTIONS: readonly (readonly [Side, Side])[] = [
 ];
 
 describe("whatever happens to the connections", () => {
-  it("within the grace time every byte arrives once, in order", async () => {
+  it("within the grace time every byte arrives once, in order", { tags: ["long"] }, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
         const trial = new Trial(10_000_000);
@@ -238,7 +238,9 @@ describe("whatever happens to the connections", () => {
     );
   });
 
-  it("after the grace time, a session's data is a prefix of what was written, and nothing arrives after its end", async () => {
+  it("after the grace time, a session's data is a prefix of what was written, and nothing arrives after its end", {
+    tags: ["long"],
+  }, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
         const trial = new Trial(400);

@@ -48,7 +48,7 @@ function operation(term: Term, toAlias = false): string {
   return OPERATIONS[found]!;
 }
 
-it("a request may be hidden behind a term that is too large to read", () => {
+it("a request may be hidden behind a term that is too large to read", { tags: ["long"] }, () => {
   const long = Array.from({ length: 1_000_001 }, () => 1.5);
   for (const message of [tuple(long, atom("hello")), tuple(1, long, atom("hello"))])
     expect(operation(message)).toBe("spawn");

@@ -138,7 +138,7 @@ describe("rules", () => {
     expect(rpc("orders:lookup/1", "spawn")).toBeUndefined();
   });
 
-  it("bound their cache, even when a peer invents node names", () => {
+  it("bound their cache, even when a peer invents node names", { tags: ["long"] }, () => {
     const { name } = setUp([{ action: "deny", fromNodes: ["evil*"] }]);
     for (let i = 0; i < 10_000; i++) {
       const sender = atom(i % 2 === 0 ? `evil${i}@h` : `shop${i}@h`);

@@ -34,7 +34,9 @@ it("every caller gets its own line, and no count is lost", () => {
   expect(new Set(seen()).size).toBe(3000);
 });
 
-it("a node that invents names does not flood the log, nor hide log lines about others", () => {
+it("a node that invents names does not flood the log, nor hide log lines about others", {
+  tags: ["long"],
+}, () => {
   const clock = new FakeClock();
   const lines: Readonly<Record<string, unknown>>[] = [];
   const log = (fields: object, message: string): void => void lines.push({ ...fields, message });

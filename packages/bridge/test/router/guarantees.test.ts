@@ -124,7 +124,9 @@ it.each([
   });
 });
 
-it("a broadcast to many members is not overtaken by a later message to one of them", async () => {
+it("a broadcast to many members is not overtaken by a later message to one of them", {
+  tags: ["long"],
+}, async () => {
   const groups = [{ from: "shop", to: "billing", groups: ["all"], mode: "fan_out" }] as const;
   await using two = await startTwoClusters({ groups });
   const [here, there] = [startPg(two.shop1), startPg(two.billing1)];
@@ -169,7 +171,7 @@ it("a proxy pid for one of the bridge's own processes reaches no process", async
   expect(own.mailboxSize).toBe(0);
 });
 
-it("a sender's exit does not hide that its queued message was dropped", async () => {
+it("a sender's exit does not hide that its queued message was dropped", { tags: ["long"] }, async () => {
   await using two = await startTwoClusters();
   const { near, far, nearThere, farHere } = await pair(two);
   const fired = down(near, farHere);
@@ -217,7 +219,9 @@ describe("the DOWN for a refused monitor", () => {
     expect(await near.receive()).toBe(atom("earlier"));
   });
 
-  it("waits for the last messages of a node that has gone, even in a full queue, as long as max_relations allows", async () => {
+  it("waits for the last messages of a node that has gone, even in a full queue, as long as max_relations allows", {
+    tags: ["long"],
+  }, async () => {
     // One node may have a quarter of the relations.
     await using two = await startTwoClusters({ limits: { maxRelations: 12 } });
     const { near, far, farHere, nearThere } = await pair(two);
@@ -256,7 +260,7 @@ it("a message that only mentions a monitor which was told noproc is delivered", 
   expect(await far.receive()).not.toBe(atom("later"));
 });
 
-it("a drain forwards the casts that the bridge has not read yet", async () => {
+it("a drain forwards the casts that the bridge has not read yet", { tags: ["long"] }, async () => {
   await using two = await startTwoClusters();
   const { near, far, farHere } = await pair(two);
   const { bridge } = two.clusters;

@@ -18,6 +18,8 @@ function atomsFrom(isRemote: boolean): number {
     }
 }
 
-it("one node may use a quarter of its cluster's atom budget, and another site's connection may use all of it", () => {
+it("one node may use a quarter of its cluster's atom budget, and another site's connection may use all of it", {
+  tags: ["long"],
+}, () => {
   expect([atomsFrom(false), atomsFrom(true)]).toEqual([MAX_NAMES[0] / 4, MAX_NAMES[0]]);
 });

@@ -16,7 +16,9 @@ afterEach(() => {
 });
 
 describe("small waiting messages", () => {
-  it("fit in little more than their size, and keep their order, atoms and receivers", async () => {
+  it("fit in little more than their size, and keep their order, atoms and receivers", {
+    tags: ["long"],
+  }, async () => {
     THRESHOLDS.laneBytes = 2_000_000;
     await using two = await startSlowReceiver();
     const other = two.billing1.spawn({ onMessage: (message) => void two.seen.push([message]) });
@@ -59,7 +61,9 @@ describe("small waiting messages", () => {
     await expect.poll(() => two.seen).toEqual([...Array(10).fill(allowed), 0]);
   });
 
-  it("are dropped when the bridge is short of memory, except those of a light sender", async () => {
+  it("are dropped when the bridge is short of memory, except those of a light sender", {
+    tags: ["long"],
+  }, async () => {
     await using two = await startSlowReceiver();
     await two.fallBehind();
     await expect.poll(() => two.scheduler.isSlow).toBe(true);
@@ -82,7 +86,7 @@ it("the reason for a drop mentions memory only if that is short", () => {
   expect(queueMemory.explain("Dropped.")).toMatch(/^Dropped\. .* nearly full/);
 });
 
-it("lets a page pass the much larger messages of an export", async () => {
+it("lets a page pass the much larger messages of an export", { tags: ["long"] }, async () => {
   await using two = await startSlowReceiver(100_000_000);
   await two.fallBehind();
   for (let i = 0; i < 12; i++) two.shop1.spawn().send(SINK, Buffer.alloc(1_000_000));
@@ -96,32 +100,36 @@ it("lets a page pass the much larger messages of an export", async () => {
   expect(two.seen.findIndex((body) => (body as Buffer).length === 100_000)).toBeLessThan(5);
 });
 
-it.each(["the server", "a task"])("holds up nobody else when the answer of %s is dropped", async (who) => {
-  await using two = await startSlowReceiver();
-  const reports = { name: "reports", node: BRIDGE };
-  const server = two.shop1.spawn({ name: "reports" });
-  const caller = two.billing1.spawn({ onMessage: (message) => void two.seen.push(message) });
-  const ref = caller.monitor(reports, { onDown: ({ reason }) => void two.seen.push(reason) });
-  caller.send(reports, tuple(atom("$gen_call"), tuple(caller.pid, ref), 0));
-  const [callerHere, tag] = ((await server.receive<Tuple>()).elements[1] as Tuple).elements as [Pid, Term];
-  server.send(callerHere, atom("accepted"));
-  await expect.poll(() => two.seen).toEqual([atom("accepted")]);
+it.each(["the server", "a task"])(
+  "holds up nobody else when the answer of %s is dropped",
+  { tags: ["long"] },
+  async (who) => {
+    await using two = await startSlowReceiver();
+    const reports = { name: "reports", node: BRIDGE };
+    const server = two.shop1.spawn({ name: "reports" });
+    const caller = two.billing1.spawn({ onMessage: (message) => void two.seen.push(message) });
+    const ref = caller.monitor(reports, { onDown: ({ reason }) => void two.seen.push(reason) });
+    caller.send(reports, tuple(atom("$gen_call"), tuple(caller.pid, ref), 0));
+    const [callerHere, tag] = ((await server.receive<Tuple>()).elements[1] as Tuple).elements as [Pid, Term];
+    server.send(callerHere, atom("accepted"));
+    await expect.poll(() => two.seen).toEqual([atom("accepted")]);
 
-  await two.fallBehind(server, 40);
-  server.send(callerHere, atom("earlier"));
-  const answerer = who === "a task" ? two.shop1.spawn() : server;
-  answerer.send(callerHere, tuple(tag, Buffer.alloc(4_000_000)));
-  await expect.poll(() => two.logged("signal dropped")).toHaveLength(1);
-  answerer.send(callerHere, atom("later"));
-  two.shop1.spawn().send(SINK, atom("bystander"));
-  await two.read();
+    await two.fallBehind(server, 40);
+    server.send(callerHere, atom("earlier"));
+    const answerer = who === "a task" ? two.shop1.spawn() : server;
+    answerer.send(callerHere, tuple(tag, Buffer.alloc(4_000_000)));
+    await expect.poll(() => two.logged("signal dropped")).toHaveLength(1);
+    answerer.send(callerHere, atom("later"));
+    two.shop1.spawn().send(SINK, atom("bystander"));
+    await two.read();
 
-  two.reader.resume();
-  await expect.poll(() => two.seen.length).toBe(5);
-  expect(two.seen).toEqual(
-    ["accepted", "bystander", "earlier", "system_limit", "later"].map((name) => atom(name)),
-  );
-});
+    two.reader.resume();
+    await expect.poll(() => two.seen.length).toBe(5);
+    expect(two.seen).toEqual(
+      ["accepted", "bystander", "earlier", "system_limit", "later"].map((name) => atom(name)),
+    );
+  },
+);
 
 /** Lets a process on billing1 monitor a server by name, and then fills the lane of the server's neighbour. */
 async function watchServerBehindBacklog(two) {
@@ -180,7 +188,9 @@ it("holds up nobody on the server's node when a call's request is dropped", asyn
   await expect.poll(() => two.seen).toEqual([atom("bystander"), atom("feed")]);
 });
 
-it("pauses and names a node only beyond half of the budget, and keeps room for a stutter", async () => {
+it("pauses and names a node only beyond half of the budget, and keeps room for a stutter", {
+  tags: ["long"],
+}, async () => {
   Object.assign(THRESHOLDS, { laneBytes: 4_000_000, nodeReadBytes: 0 });
   await using two = await startSlowReceiver();
   const sender = two.shop1.spawn();

@@ -2,7 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { declines, hangs, OK, raises, routesOf, startService } from "./service.ts";
 
-it("a stuck node gets few calls, and is named, although each function is rarely called", async () => {
+it("a stuck node gets few calls, and is named, although each function is rarely called", {
+  tags: ["long"],
+}, async () => {
   await using service = await startService(routesOf(100));
   service.work[1] = hangs;
   expect((await service.run(25))[1]).toBeLessThan(0.06);

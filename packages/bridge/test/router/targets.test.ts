@@ -96,7 +96,7 @@ describe("a silent node", () => {
     );
   });
 
-  it("is noticed within ten seconds and silent_after_ms if it only calls", async () => {
+  it("is noticed within ten seconds and silent_after_ms if it only calls", { tags: ["long"] }, async () => {
     await using t = await start([NAME], WATCHED);
     await t.reach("up", "up");
     const silent = () => [...t.bridge.router("shop").health.silent.keys()].map(String);
@@ -136,7 +136,7 @@ it.each([NAME, FUNCTION])("least_busy avoids a node with calls in flight: %o", a
 });
 
 describe("several targets", () => {
-  it("share callers by weight, and keep each caller with one target", async () => {
+  it("share callers by weight, and keep each caller with one target", { tags: ["long"] }, async () => {
     await using t = await start([
       { ...NAME, weight: 90 },
       { ...CANARY, weight: 10 },
@@ -215,7 +215,9 @@ describe("functions", () => {
     expect(await t.run()).toBe("billing2");
   });
 
-  it("avoid a node that began to stop 100 ms ago, however long the route has been idle", async () => {
+  it("avoid a node that began to stop 100 ms ago, however long the route has been idle", {
+    tags: ["long"],
+  }, async () => {
     await using t = await start([]);
     let phase = "started";
     let asked = 0;

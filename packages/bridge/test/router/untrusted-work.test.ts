@@ -22,7 +22,9 @@ const start = (options = {}) =>
 const rexCall = (name: string, value: Term) =>
   tuple(atom("call"), atom("api"), atom(name), [value], atom("user"));
 
-it("an oversized message is skipped as it arrives, and many allowed ones can arrive together", async () => {
+it("an oversized message is skipped as it arrives, and many allowed ones can arrive together", {
+  tags: ["long"],
+}, async () => {
   await using two = await start();
   const { check } = MessageLimit.prototype;
   let skipped = 0;

@@ -87,7 +87,7 @@ it("records a span for a call whose rule does not allow tokens, and sends no tok
   expect(collector.requests[0]!.headers).toMatchObject({ "x-key": "k", "content-encoding": "gzip" });
 });
 
-it("samples the configured share of calls", async () => {
+it("samples the configured share of calls", { tags: ["long"] }, async () => {
   await using collector = await startCollector();
   await using two = await startTwoClusters({ tracing: { sample: 0.25, otlp: { url: collector.url } } });
   await Promise.all(Array.from({ length: 1000 }, () => two.shop1.call(ORDERS, 1)));

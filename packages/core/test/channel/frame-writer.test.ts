@@ -304,7 +304,7 @@ describe("large messages", () => {
       expect(numbers()).toEqual(expected);
     });
 
-    it("keep the guaranteed order, for any sequence of signals", () => {
+    it("keep the guaranteed order, for any sequence of signals", { tags: ["long"] }, () => {
       const kinds = ["process", "process", "process", "node", "end", "any end"] as const;
       const send = fc.record({
         kind: fc.constantFrom(...kinds),

@@ -47,7 +47,9 @@ function start(
   return made;
 }
 
-it("forwards large messages between sockets unchanged, and frees each when it is sent", async () => {
+it("forwards large messages between sockets unchanged, and frees each when it is sent", {
+  tags: ["long"],
+}, async () => {
   const [[source, relayIn], [relayOut, sink]] = [await sockets(), await sockets()];
   const relayed: Buffer[] = [];
   const received: number[] = [];

@@ -102,7 +102,7 @@ it("an invalid large message closes its connection, but one over a limit is only
   await expect(node.call(orders, [...rows, row])).rejects.toMatchObject({ code: "NO_CONNECTION" });
 });
 
-it("flushed fails when the connection ends while data waits", async () => {
+it("flushed fails when the connection ends while data waits", { tags: ["long"] }, async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const node = await cluster.start("js");

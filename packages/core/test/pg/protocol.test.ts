@@ -173,7 +173,7 @@ describe("a message with many groups", () => {
   const MANY = 20_000;
   const rooms = (peer: Pid): Term => Array.from({ length: MANY }, (_, i) => tuple(i, [peer]));
 
-  it("is read in slices, and later messages of the node wait for it", async () => {
+  it("is read in slices, and later messages of the node wait for it", { tags: ["long"] }, async () => {
     const { network, right, pg, peer } = await withPeer();
     const process = right.table.spawn();
     process.send(pg.process.pid, cast(tuple(atom("sync"), peer, rooms(peer))));
@@ -184,7 +184,7 @@ describe("a message with many groups", () => {
     expect(pg.groups()).toHaveLength(MANY - 1);
   });
 
-  it("leaves nothing behind when its node disconnects before it is read", async () => {
+  it("leaves nothing behind when its node disconnects before it is read", { tags: ["long"] }, async () => {
     const { network, right, left, pg, peer } = await withPeer();
     right.table.spawn().send(pg.process.pid, cast(tuple(atom("sync"), peer, rooms(peer))));
     while (network.pending.length > 0) network.step(network.pending[0]!);

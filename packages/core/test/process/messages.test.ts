@@ -249,7 +249,9 @@ describe("a process that has exited", () => {
   });
 });
 
-it("a call does not time out while an answer that arrived in time is being decoded", async () => {
+it("a call does not time out while an answer that arrived in time is being decoded", {
+  tags: ["long"],
+}, async () => {
   const { network, left, right } = twoNodes();
   const rows = Array.from({ length: 300_000 }, (_, id) => tuple(id, 1.5));
   right.table.serve("orders", { call: () => rows });
@@ -268,7 +270,9 @@ it("a call does not time out while an answer that arrived in time is being decod
   expect(times).toBe(1);
 });
 
-it("a call without an answer times out, however many other large messages arrive", async () => {
+it("a call without an answer times out, however many other large messages arrive", {
+  tags: ["long"],
+}, async () => {
   const { network, left, right } = twoNodes();
   const { process } = collector(left);
   right.table.serve("orders", { call: () => new Promise<Term>(() => undefined) });

@@ -380,7 +380,7 @@ describe("a map with a duplicate key is refused", () => {
     ).toBe(twice);
   });
 
-  it("but no other map, of any size", () => {
+  it("but no other map, of any size", { tags: ["long"] }, () => {
     for (const make of [
       (i: number): Term => i,
       (i: number): Term => `key ${i}`,
@@ -412,7 +412,7 @@ describe("a map with a duplicate key is refused", () => {
     }
   });
 
-  it("each key is hashed once, also in nested maps", () => {
+  it("each key is hashed once, also in nested maps", { tags: ["long"] }, () => {
     const small = (i: number): Term =>
       new TermMap([
         [1, 1],
@@ -475,7 +475,7 @@ describe("the copier refuses", () => {
     }
   });
 
-  it("neither the largest integer nor the largest tuple", () => {
+  it("neither the largest integer nor the largest tuple", { tags: ["long"] }, () => {
     const integer = hex(`6f 0007fff8 00 ${"01".repeat(2 ** 19 - 8)}`);
     expect(copy(integer).equals(integer)).toBe(true);
     // Leading zeros do not count.
@@ -487,6 +487,7 @@ describe("the copier refuses", () => {
 
   it.each([30, 250])(
     "a term that grows too much when its atoms of %i bytes are written in full",
+    { tags: ["long"] },
     (length) => {
       const out = new TermWriter();
       const long = [atom("a".repeat(length))];

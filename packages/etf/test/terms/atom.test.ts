@@ -61,7 +61,9 @@ describe("an atom", () => {
     expect(internedAtomCount()).toBeLessThan(before + 5_000);
   });
 
-  it("is kept forever once the application creates it, even if a peer sent it first", async () => {
+  it("is kept forever once the application creates it, even if a peer sent it first", {
+    tags: ["long"],
+  }, async () => {
     const name = "named by a peer first";
     decode(Buffer.concat([Buffer.from([131, 119, name.length]), Buffer.from(name)]));
     const marked = atom(name) as Atom & { marked?: true };
@@ -73,7 +75,7 @@ describe("an atom", () => {
     expect((atom(name) as Atom & { marked?: true }).marked).toBe(true);
   });
 
-  it("is found among more atoms than the cache has slots", () => {
+  it("is found among more atoms than the cache has slots", { tags: ["long"] }, () => {
     const names = Array.from({ length: 10_000 }, (_, index) => `slot ${index} ${"x".repeat(index % 70)}`);
     const bytes = encode(names.map(atom));
     const first = decode(bytes) as readonly Term[];

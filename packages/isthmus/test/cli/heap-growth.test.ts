@@ -37,11 +37,11 @@ async function youngMib(flags = ""): Promise<number> {
   return Number(stderr);
 }
 
-it("keeps the young generation of `isthmus run` small", async () => {
+it("keeps the young generation of `isthmus run` small", { tags: ["long"] }, async () => {
   // Loading the program may already have grown it beyond the limit.
   expect(await youngMib()).toBeLessThanOrEqual(8);
 });
 
-it("leaves the young generation alone if the user has chosen its size", async () => {
+it("leaves the young generation alone if the user has chosen its size", { tags: ["long"] }, async () => {
   expect(await youngMib("--max-semi-space-size=16")).toBe(16);
 });

@@ -7,20 +7,20 @@ import { describe, expect, it } from "vitest";
 import { isthmus } from "./support/isthmus.ts";
 
 describe("the CLI", () => {
-  it("prints its version and nothing else", async () => {
+  it("prints its version and nothing else", { tags: ["long"] }, async () => {
     const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
     for (const flag of ["--version", "-V"]) {
       expect(await isthmus([flag])).toEqual({ status: 0, stdout: `${manifest.version}\n`, stderr: "" });
     }
   });
 
-  it.each(["top", "tap"])("%s says that it uses only one --url", async (name) => {
+  it.each(["top", "tap"])("%s says that it uses only one --url", { tags: ["long"] }, async (name) => {
     const urls = ["--url", "http://127.0.0.1:4391", "--url", "http://127.0.0.1:4392"];
     const { stderr } = await isthmus([name, ...urls, "--help"]);
     expect(stderr).toContain("uses only one --url, so it ignores http://127.0.0.1:4391");
   });
 
-  it("prints its help", async () => {
+  it("prints its help", { tags: ["long"] }, async () => {
     const { status, stdout, stderr } = await isthmus(["--help"]);
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
     for (const word of [
@@ -39,14 +39,14 @@ describe("the CLI", () => {
     expect((await isthmus(["run", "--help"])).stdout).toContain("--log-format");
   });
 
-  it("prints the JSON schema of both kinds of files", async () => {
+  it("prints the JSON schema of both kinds of files", { tags: ["long"] }, async () => {
     const keys = async (...args: string[]) =>
       Object.keys(JSON.parse((await isthmus(["schema", ...args])).stdout).properties);
     expect(await keys()).toContain("clusters");
     expect(await keys("form")).toContain("topologies");
   });
 
-  it("completes commands, options and files in bash", async () => {
+  it("completes commands, options and files in bash", { tags: ["long"] }, async () => {
     const { stdout } = await isthmus(["completion", "bash"]);
     const complete = (...words: string[]) => {
       const line = `${stdout}\nCOMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _isthmus; echo "\${COMPREPLY[@]}"`;
@@ -78,13 +78,17 @@ describe("the CLI", () => {
     expect(stderr).toContain(said);
   });
 
-  it.each(["run", "check"])("%s exits with status 3 without a configuration", async (command) => {
-    const { status, stdout, stderr } = await isthmus([command, "no-such-file.yaml"]);
-    expect({ status, stdout }).toEqual({ status: 3, stdout: "" });
-    expect(stderr).toMatch(
-      /^isthmus: The configuration no-such-file\.yaml cannot be read: there is no such file\. \(CONFIG_UNREADABLE\)\nMore: isthmus explain CONFIG_UNREADABLE\n$/,
-    );
-  });
+  it.each(["run", "check"])(
+    "%s exits with status 3 without a configuration",
+    { tags: ["long"] },
+    async (command) => {
+      const { status, stdout, stderr } = await isthmus([command, "no-such-file.yaml"]);
+      expect({ status, stdout }).toEqual({ status: 3, stdout: "" });
+      expect(stderr).toMatch(
+        /^isthmus: The configuration no-such-file\.yaml cannot be read: there is no such file\. \(CONFIG_UNREADABLE\)\nMore: isthmus explain CONFIG_UNREADABLE\n$/,
+      );
+    },
+  );
 
   it("points to isthmus explain after each failure, and that explanation exists", {
     tags: ["long"],

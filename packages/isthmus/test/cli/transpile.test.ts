@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { tsc } from "../../../../scripts/lib/ensure-workspace.mjs";
 import { transpile } from "../../../../scripts/lib/transpile.mjs";
 
-it("transpiled files run, and the next build still checks their types", async () => {
+it("transpiled files run, and the next build still checks their types", { tags: ["long"] }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "isthmus-transpile-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);

@@ -11,7 +11,7 @@ const dispatched = (event: Term, by: string) =>
   tuple(atom("forward_to_local"), "orders:1", event, atom(`Elixir.${by}`));
 
 describe.each(["strict", "standard"])("with the %s boundary", (boundary) => {
-  it("an event is copied only for the clients that have its topic", async () => {
+  it("an event is copied only for the clients that have its topic", { tags: ["long"] }, async () => {
     const { scene, bridge, client, pubSub } = await startScene({ boundary });
     const leaving = new AbortController();
     const [one, two] = [await listen(client), await listen(await scene.client(), "orders:2")];
@@ -23,7 +23,9 @@ describe.each(["strict", "standard"])("with the %s boundary", (boundary) => {
     expect(bridge.status().clusters[1]!.forwarded).toBe(2);
   });
 
-  it("structs, payloads that look like requests, any dispatcher and large events arrive in order", async () => {
+  it("structs, payloads that look like requests, any dispatcher and large events arrive in order", {
+    tags: ["long"],
+  }, async () => {
     const { client, node } = await startScene({ boundary });
     const seen = await listen(client);
     const large = Array.from({ length: 100_000 }, (_, i) => i);
@@ -58,14 +60,18 @@ it.each([
     { groups: [toWeb({ dispatchers: ["Phoenix.PubSub"] }), toShop()] },
   ],
   ["its size", { limits: { maxMessageBytes: 2 ** 17 } }],
-])("an event that is refused for %s causes a gap on its own topic", async (_title, changes) => {
-  const { client, node, pubSub } = await startScene(changes);
-  const [seen, other] = [await listen(client), await listen(client, "orders:2")];
-  node.send(WORKER, dispatched(Buffer.alloc(2 ** 17), "App.Dispatcher"));
-  await expect.poll(() => seen).toEqual(["gap"]);
-  pubSub.broadcast("orders:2", 2);
-  await expect.poll(() => other).toEqual([2]);
-});
+])(
+  "an event that is refused for %s causes a gap on its own topic",
+  { tags: ["long"] },
+  async (_title, changes) => {
+    const { client, node, pubSub } = await startScene(changes);
+    const [seen, other] = [await listen(client), await listen(client, "orders:2")];
+    node.send(WORKER, dispatched(Buffer.alloc(2 ** 17), "App.Dispatcher"));
+    await expect.poll(() => seen).toEqual(["gap"]);
+    pubSub.broadcast("orders:2", 2);
+    await expect.poll(() => other).toEqual([2]);
+  },
+);
 
 it("every client gets an event without its funs and its error_info", async () => {
   const { scene, client, pubSub } = await startScene();
@@ -94,7 +100,7 @@ it("an event counts once against its entry's rate, however many clients get it",
   await expect.poll(() => seen).toEqual(Array(2).fill([1, 2, "gap"]));
 });
 
-it("the gap for a dropped event comes after the older events", async () => {
+it("the gap for a dropped event comes after the older events", { tags: ["long"] }, async () => {
   const { client, pubSub } = await startScene({ limits: { maxMessageBytes: 2 ** 22 } });
   const seen = await listen(client);
   for (const event of [Array(400_000).fill(1000), 1, Buffer.alloc(2 ** 22)])
@@ -102,7 +108,7 @@ it("the gap for a dropped event comes after the older events", async () => {
   await expect.poll(() => seen.slice(1)).toEqual([1, "gap"]);
 });
 
-it("a client gets no events from a cluster whose group a rule denies it", async () => {
+it("a client gets no events from a cluster whose group a rule denies it", { tags: ["long"] }, async () => {
   const scene = new Scene();
   const [shop, other] = [await scene.shop(), await scene.shop("other1")];
   const { clusters } = scene.options();
@@ -181,20 +187,24 @@ it("a reload causes a gap only for a topic that it brings back", async () => {
 it.each([
   ["the entry", { groups: [] }],
   ["clients: true", { web: { clients: false } }],
-])("a subscription outlives reloads that remove and restore %s", async (_title, changes) => {
-  const { scene, bridge, client, pubSub } = await startScene();
-  const seen = await listen(client);
-  await bridge.reload(scene.options(changes));
-  await expect.poll(() => client.call(":app", "run", [1])).toBeDefined();
-  await bridge.reload(scene.options());
-  await expect.poll(() => seen).toContain("gap");
-  await expect
-    .poll(() => {
-      pubSub.broadcast("orders:1", 1);
-      return seen;
-    })
-    .toContain(1);
-});
+])(
+  "a subscription outlives reloads that remove and restore %s",
+  { tags: ["long"] },
+  async (_title, changes) => {
+    const { scene, bridge, client, pubSub } = await startScene();
+    const seen = await listen(client);
+    await bridge.reload(scene.options(changes));
+    await expect.poll(() => client.call(":app", "run", [1])).toBeDefined();
+    await bridge.reload(scene.options());
+    await expect.poll(() => seen).toContain("gap");
+    await expect
+      .poll(() => {
+        pubSub.broadcast("orders:1", 1);
+        return seen;
+      })
+      .toContain(1);
+  },
+);
 
 it("the gap of a restarted PubSub comes when it is back, and onGap is tried until it succeeds", {
   tags: ["long"],
@@ -232,7 +242,7 @@ it("a client hears each event once if only one of its bridges speaks the protoco
   expect(events).toEqual([...new Set(events)]);
 });
 
-it("subscriptions and calls share one listener on their signal", async () => {
+it("subscriptions and calls share one listener on their signal", { tags: ["long"] }, async () => {
   const { client } = await startScene();
   const stop = new AbortController();
   const { signal } = stop;

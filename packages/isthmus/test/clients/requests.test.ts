@@ -18,7 +18,9 @@ const readiness = (client: Client) => client.status().nodes.map(({ isReady }) =>
 const NOWHERE = { from: "web", to: "shop", name: "other", nodes: ["none*"] };
 
 describe.each(Object.entries(REQUESTS))("%s", (_title, request) => {
-  it("fails with a temporary error while there is no node, and the status says so", async () => {
+  it("fails with a temporary error while there is no node, and the status says so", {
+    tags: ["long"],
+  }, async () => {
     const { client, node } = await startScene();
     await expect.poll(() => client.status().isReady).toBe(true);
     await node.close();

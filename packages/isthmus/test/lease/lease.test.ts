@@ -202,7 +202,7 @@ describe("a lease", () => {
     await expect(contender.lease.acquire(AbortSignal.abort(new Error("already")))).rejects.toThrow("already");
   });
 
-  it("never has two holders, whatever fails", async () => {
+  it("never has two holders, whatever fails", { tags: ["long"] }, async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constantFrom("cut", "join", "want", "release"), who: fc.nat({ max: 2 }) }),
       fc.record({ do: fc.constant("forget"), who: fc.constant(0) }),

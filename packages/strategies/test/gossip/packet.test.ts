@@ -118,7 +118,7 @@ describe("a packet", () => {
     }
   });
 
-  it("never throws, and never has an invalid node name", () => {
+  it("never throws, and never has an invalid node name", { tags: ["long"] }, () => {
     const term = fc.oneof(
       fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
       fc

@@ -157,7 +157,7 @@ describe("a list", () => {
     expect([four.last, six.last]).toEqual([["shop@10.244.1.1"], ["shop@fd00:10:244::1"]]);
   });
 
-  it("comes in pages", async () => {
+  it("comes in pages", { tags: ["long"] }, async () => {
     const api = await bench().api();
     for (let i = 0; i < 1203; i++) api.put(pod(`shop-${i}`, { ip: `10.${i >> 8}.${i & 255}.1` }));
     const run = bench().start(api, { ipLookupMode: "pods" });
