@@ -53,7 +53,7 @@ function scene() {
       pool: "default",
       logger: silentLogger,
       clock,
-      flapping: { has: () => false, hasAny: false },
+      flapping: { has: () => false, hasAny: bridge.isFlapping === true },
       isLeaving: () => bridge.isStopping === true,
       isNew: () => bridge.isNew === true,
       checksRollout: () => bridge.checksRollout,
@@ -121,6 +121,15 @@ it("a worse bridge leaves the list to a better one, and returns when that one ha
   expect(better.polls.size).toBe(0);
   expect(listed()).toEqual(["b@h"]);
   expect(worse.list.status()).toMatchObject({ others: [], lost: ["a@h"], withheld: 0 });
+});
+
+it("a bridge with a flapping connection relies on the others before it has left a list", async () => {
+  const { join, settle, listed } = scene();
+  const steady = join("a@h", [orders(0)]);
+  const flapping = join("b@h", [orders(0)], { isFlapping: true });
+  await settle();
+  expect(listed()).toEqual(["a@h", "b@h"]);
+  expect([steady, flapping].map(({ list }) => list.isReliedOn)).toEqual([true, false]);
 });
 
 it("a stopping bridge is neither counted nor missed", async () => {
