@@ -1,6 +1,6 @@
 // Alerts that fire during an ordinary deployment get switched off. Each scrape here stands for one minute.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { DOWN, firedAlerts, parseScrape, type Scrape } from "../support/alerts.ts";
+import { DOWN, firedAlerts, parseScrape, type Scrape, total } from "../support/alerts.ts";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
@@ -54,14 +54,22 @@ async function stopBridge(name: string): Promise<void> {
   bridges.delete(name);
 }
 
+const scrape = async (bridge: RunningBridge) => parseScrape((await bridge.get("/metrics")).text);
+
 /** A state that passes in a moment must not be stretched to a minute. */
 async function settled(): Promise<void> {
   const seenBy = async (bridge: RunningBridge) => {
-    const { clusters, targets } = JSON.parse((await bridge.get("/status")).text).bridge ?? {};
-    return [clusters?.[0].connected.length, targets?.[0].nodes.filter(({ state }) => state === "up").length];
+    const metrics = await scrape(bridge);
+    return {
+      shop: total(metrics, /^isthmus_cluster_connections.*cluster="shop"/),
+      billing: total(metrics, /^isthmus_route_nodes.*state="up"/),
+      bridges: total(metrics, /^isthmus_pool_bridges/),
+      ready: metrics.get("isthmus_ready"),
+    };
   };
-  const running = ["shop", "billing"].map((cluster) => nodesOf(cluster).length);
-  for (const bridge of bridges.values()) await expect.poll(() => seenBy(bridge), SOON).toEqual(running);
+  const running = { shop: nodesOf("shop").length, billing: nodesOf("billing").length, bridges: bridges.size };
+  for (const bridge of bridges.values())
+    await expect.poll(() => seenBy(bridge), SOON).toEqual({ ...running, ready: 1 });
 
   const listed = "length(Isthmus.Pool.bridges({:function, Billing.Api, :hello, 0}))";
   for (const shop of nodesOf("shop"))
@@ -76,8 +84,8 @@ async function record(pool: Scrape[][], minutes: number): Promise<void> {
       expect(await elixir(shop, "Isthmus.Pool.call(Billing.Api, :hello, [], 60_000)")).toBe(":hello");
 
     for (const [i, name] of BRIDGES.entries()) {
-      const answer = await bridges.get(name)?.get("/metrics");
-      pool[i].push(answer === undefined ? DOWN : parseScrape(answer.text));
+      const bridge = bridges.get(name);
+      pool[i].push(bridge === undefined ? DOWN : await scrape(bridge));
     }
   }
 }

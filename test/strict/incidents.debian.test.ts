@@ -4,7 +4,7 @@
 // If such a call reaches a bridge once a minute, beside one that works, an alert fires within 15 minutes.
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
-import { firedAlerts, parseScrape, repeated } from "../support/alerts.ts";
+import { firedAlerts, parseScrape, repeated, total } from "../support/alerts.ts";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
@@ -392,6 +392,10 @@ beforeEach(async () => {
   await expect
     .poll(() => elixir(shop, `{${api("hello")}, ${ledger(":hello")}}`), SOON)
     .toBe("{:hello, :hello}");
+  // A node that has booted is asked again for its functions after some seconds, which must not count as minutes.
+  const unusable = /^isthmus_route_nodes.*state="(?!up")/;
+  await expect.poll(async () => total(await scrape(), unusable), SOON).toBe(0);
+
   // The helper would otherwise stay quiet for a minute.
   await elixir(shop, "Process.unregister(:isthmus_pool_warned)");
 }, 240_000);

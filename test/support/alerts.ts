@@ -22,6 +22,11 @@ export function parseScrape(text: string): Scrape {
   return new Map([["up", 1], ...samples]);
 }
 
+/** The sum of the series that match. */
+export function total(scrape: Scrape, pattern: RegExp): number {
+  return [...scrape].reduce((sum, [series, value]) => (pattern.test(series) ? sum + value : sum), 0);
+}
+
 /** Repeats what has happened between two scrapes once a minute, on each bridge of a pool in turn. */
 export function repeated(before: Scrape, after: Scrape, { bridges = 3, minutes = 15 } = {}): Recording[] {
   const afterTimes = (times: number): Scrape => {
