@@ -206,21 +206,13 @@ export class LaneBudget {
     return direction.queues.find(source.peer, target.peer)?.isStalled !== true;
   }
 
-  /**
-   * Queueing is faster than forwarding, so a sender that saturates the bridge would never leave its lane. It is
-   * therefore also slowed down once its receiver has caught up.
-   */
-  #mustPause(signal: LaneSignal): boolean {
-    return (!this.#scheduler.isBehind || this.#holdsTooMuch(signal)) && this.#mayPause(signal);
-  }
-
   /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
-  #holdsTooMuch(signal: LaneSignal): boolean {
+  #mustPause(signal: LaneSignal): boolean {
     const { laneBytes } = THRESHOLDS;
     // The margin of a quarter does not apply to the shared memory. Otherwise, a few slow receivers that fill
     // that memory would pause the senders in every cluster.
     const spare = Math.min(this.#freeInBudgets(signal, laneBytes) - laneBytes / 4, queueMemory.freeBytes);
-    return this.#heldBytes.of(signal.source) > 2 * spare;
+    return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
   }
 
   /**
@@ -240,7 +232,7 @@ export class LaneBudget {
     source.pause();
 
     this.#timer ??= this.#clock.after(TICK_MS, this.#reviewPauses);
-    if (this.#holdsTooMuch(signal)) this.logPause(signal);
+    this.logPause(signal);
   }
 
   /** Names the node that has been paused for this receiver. */
