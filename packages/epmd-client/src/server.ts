@@ -340,14 +340,16 @@ const ENSURE_ATTEMPTS = 3;
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
-  if ((options as unknown) !== epmdEnvironment().port)
+  const environment = epmdEnvironment();
+  // Passing the default port in place of the options has always worked.
+  if ((options as unknown) !== environment.port)
     checkIsOptions(
       options,
       "The server's options",
       '{ addresses: ["10.0.0.5"], port: 4369 }',
       "EPMD_OPTIONS_INVALID",
     );
-  const environment = epmdEnvironment();
+
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const wanted = options.addresses ?? environment.addresses;
   const server = new EmbeddedEpmd(options);
