@@ -8,7 +8,8 @@
 // - TypeScript reports excess properties only for an object literal that is written in place. So a suspicious
 //   object is checked against a type without its properties, which any variable still fits.
 //
-// Types without `Sent`, such as handwritten ones, accept whatever is assignable to them.
+// These checks apply only to the types that `isthmus types` marks with `Sent`. Handwritten types get
+// TypeScript's ordinary check.
 
 import type { MadeBy, TupleOf } from "../values/make.ts";
 import type { Fits, MaxDepth, Plain } from "./as-sent.ts";

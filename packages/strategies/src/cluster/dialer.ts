@@ -237,7 +237,7 @@ export function connectFailed(node: string, cause: unknown): IsthmusError {
   return toIsthmusError(cause, "CONNECT_FAILED", message);
 }
 
-/** The message of a failed attempt, together with the facts that only its cause or its context has. */
+/** Describes a failed connection attempt. Adds the dialed address or the system error to the message. */
 export function describeFailure({ code, message, cause, context }: IsthmusError): string {
   const { dialed } = context;
   if (typeof dialed === "string") return `At ${dialed}: ${message}`;

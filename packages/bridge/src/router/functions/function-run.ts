@@ -6,7 +6,7 @@ import type { Traffic } from "../../traffic/traffic.ts";
 /** After this time, a function without a caller leaves `max_running`. It may never end, and would block its route. */
 const WITHOUT_CALLER_MS = 60_000;
 
-/** One call or cast of a function, with the counts that it is part of besides `max_relations`. */
+/** Counts one call or cast against `max_running`, and among the functions that run without a caller. */
 export class FunctionRun {
   readonly #calls: Traffic;
   readonly #running: NodeCounts | undefined;

@@ -12,11 +12,11 @@ import { FailingNodes } from "./failing-nodes.ts";
 
 export interface Service {
   readonly load: ServiceLoad;
-  /** Undefined for a single function, which has nobody to share its calls in flight or its verdicts with. */
+  /** Detects failing nodes across all functions. It is undefined if the service has only one function. */
   readonly failing: FailingNodes | undefined;
 }
 
-/** A route's functions, each of which is known by its counters. */
+/** A route, and the traffic counters of each function that it exports. */
 type Route = readonly [planned: PlannedTarget, functions: readonly Traffic[]];
 
 export class FunctionGroups {
