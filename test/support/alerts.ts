@@ -46,15 +46,15 @@ export function repeated(before: Scrape, after: Scrape, { bridges = 3, minutes =
   );
 }
 
-/** The sorted names of the alerts that fire at any time. */
-export function firedAlerts(pool: readonly Recording[]): string[] {
-  const time = `${pool[0]!.length - 1}m`;
-  const expr = `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${time}]))`;
+/** The sorted names of the alerts that fire at any time, or from the given minute on. */
+export function firedAlerts(pool: readonly Recording[], from = 0): string[] {
+  const minutes = pool[0]!.length - 1;
+  const expr = `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${minutes - from}m]))`;
   // promtool can only compare, so we expect nothing and read the alerts from its complaint.
   const test = {
     interval: "1m",
     input_series: pool.flatMap(seriesOf),
-    promql_expr_test: [{ expr, eval_time: time, exp_samples: [] }],
+    promql_expr_test: [{ expr, eval_time: `${minutes}m`, exp_samples: [] }],
   };
 
   const folder = mkdtempSync(join(tmpdir(), "isthmus-"));

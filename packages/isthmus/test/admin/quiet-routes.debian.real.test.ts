@@ -10,10 +10,10 @@ const calls = (name: string, failed: number, answered: number) =>
     `isthmus_call_failures_total{name="${name}"} ${failed}`,
     `isthmus_call_duration_seconds_count{name="${name}"} ${answered}`,
   );
-const slow = (count: number) =>
+const slow = (count: number, fast = 0) =>
   scrape(
     ...["1", "5", "+Inf"].map(
-      (le) => `isthmus_call_duration_seconds_bucket{le="${le}"} ${le === "1" ? 0 : count}`,
+      (le) => `isthmus_call_duration_seconds_bucket{le="${le}"} ${le === "1" ? fast : fast + count}`,
     ),
   );
 
@@ -51,7 +51,7 @@ it("a busy function may fail now and then", () => {
   expect(firedAlerts(repeated(calls("api:run/1", 0, 0), calls("api:run/1", 1, 1000)))).toEqual([]);
 });
 
-const overTime = (metricsAt) => Array.from({ length: 30 }, (_, at) => metricsAt(at));
+const overTime = (metricsAt, minutes = 30) => Array.from({ length: minutes }, (_, at) => metricsAt(at));
 
 it("a busy pattern may fail every four minutes", () => {
   expect(firedAlerts([overTime((at) => calls("api:*", Math.floor(at / 4), 6000 * at))])).toEqual([]);
@@ -60,4 +60,21 @@ it("a busy pattern may fail every four minutes", () => {
 it("healthy bridges do not hide one whose calls fail", () => {
   const bridges = [12, 0, 0].map((failed) => overTime((at) => calls("api:run/1", failed * at, 100 * at)));
   expect(firedAlerts(bridges)).toEqual(["IsthmusCallsFail"]);
+});
+
+it("healthy bridges do not hide one whose calls are slow", () => {
+  const bridges = [12, 0, 0].map((count) => overTime((at) => slow(count * at, 100 * at)));
+  expect(firedAlerts(bridges)).toEqual(["IsthmusCallsSlow"]);
+});
+
+it("a busy pattern may keep its usual share of failures", () => {
+  const recording = overTime((at) => calls("api:*", 3 * at, 30_000 * at), 150);
+  // The first hour shows what is usual.
+  expect(firedAlerts([recording], 65)).toEqual([]);
+});
+
+it.each([0, 0.02])("a function that breaks shows under a pattern with %f failures a minute", (usual) => {
+  const failures = (at: number) => Math.floor(usual * at) + Math.max(0, at - 120);
+  const recording = overTime((at) => calls("api:*", failures(at), 30_000 * at), 136);
+  expect(firedAlerts([recording], 120)).toEqual(["IsthmusCallsFail"]);
 });
