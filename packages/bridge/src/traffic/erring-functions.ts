@@ -28,6 +28,15 @@ export class ErringFunctions {
 
   /** Whether the next call of a function will probably give an error too. */
   includes(mfa: string): boolean {
-    return this.#newSinceGoodResult >= WHOLE_NODE || (this.#errorsInARow.get(mfa) ?? 0) >= ERRORS_IN_A_ROW;
+    return this.#isWholeNode || (this.#errorsInARow.get(mfa) ?? 0) >= ERRORS_IN_A_ROW;
+  }
+
+  /** Whether a function keeps giving errors, although the node as a whole does not. */
+  isIsolated(mfa: string): boolean {
+    return !this.#isWholeNode && this.includes(mfa);
+  }
+
+  get #isWholeNode(): boolean {
+    return this.#newSinceGoodResult >= WHOLE_NODE;
   }
 }

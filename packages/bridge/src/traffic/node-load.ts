@@ -61,13 +61,11 @@ export class NodeLoad implements RecentCalls {
     // Either the caller has gone, which is not this node's fault, or this record goes with the node.
     if (outcome === "noconnection") return;
 
-    const failures = isAnswer(outcome) ? 0 : 1;
-    this.failures += failures;
-    this.#service.failures += failures;
-    this.recent = this.recent * DECAY + 1;
-    this.recentFailures = this.recentFailures * DECAY + failures;
+    // One broken function gets a verdict of its own, and must not have the node ejected for the others.
+    const hasFailed = !isAnswer(outcome);
+    if (!hasFailed || !this.erring.isIsolated(mfa)) this.#countForVerdict(Number(hasFailed));
 
-    const isError = returnedError || failures > 0;
+    const isError = returnedError || hasFailed;
     this.results = this.results * DECAY + 1;
     this.errors = this.errors * DECAY + Number(isError);
     this.erring.record(mfa, isError);
@@ -83,5 +81,12 @@ export class NodeLoad implements RecentCalls {
       this.inFlight -= expired.inFlight;
       expired.inFlight = 0;
     }
+  }
+
+  #countForVerdict(failures: number): void {
+    this.failures += failures;
+    this.#service.failures += failures;
+    this.recent = this.recent * DECAY + 1;
+    this.recentFailures = this.recentFailures * DECAY + failures;
   }
 }

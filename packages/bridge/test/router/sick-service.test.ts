@@ -124,6 +124,33 @@ describe("over many calls", { tags: ["long"] }, () => {
     expect(service.logged("node failing")).toMatchObject([{ name: "api:f7/0" }]);
   });
 
+  it("a busy function that fails on one node does not eject that node for the others", async () => {
+    await using service = await startService(routesOf(10, { ejectFailing: true }));
+    const healthy = [0, 0, 0];
+    for (const at of healthy.keys())
+      service.work[at] = (i) => {
+        if (i === 0) return at === 1 ? raises() : OK;
+        healthy[at]++;
+        return service.takes(250)();
+      };
+
+    // A job calls the broken function in bursts.
+    for (let burst = 0; burst < 4; burst++) {
+      await Promise.all(Array.from({ length: 60 }, () => service.call(0)));
+      await service.run(5, { choose: () => 1 + Math.floor(9 * service.random()) });
+    }
+
+    expect(healthy[1]).toBeGreaterThan(0.8 * healthy[0]);
+    expect(service.logged("node failing")).toMatchObject([{ name: "api:f0/0" }]);
+  });
+
+  it.each([2, 4, 10])("a node on which all %i functions raise is ejected", async (count) => {
+    await using service = await startService(routesOf(count, { ejectFailing: true }));
+    service.work[1] = raises;
+    await service.run(10);
+    expect((await service.run(20))[1]).toBeLessThan(0.02);
+  });
+
   it("a partner's failures do not steer another cluster's calls", async () => {
     await using service = await startService([...routesOf(100), ...routesOf(100, { from: "partner" })]);
     service.work[1] = raises;
