@@ -22,6 +22,7 @@ export class NodeLoad implements RecentCalls {
   failures = 0;
   recent = 0;
   recentFailures = 0;
+  answersInARow = 0;
   /** Like `recent` and `recentFailures`, except that `{error, _}` counts too, and that both fade with time. */
   results = 0;
   errors = 0;
@@ -88,5 +89,6 @@ export class NodeLoad implements RecentCalls {
     this.#service.failures += failures;
     this.recent = this.recent * DECAY + 1;
     this.recentFailures = this.recentFailures * DECAY + failures;
+    this.answersInARow = failures > 0 ? 0 : this.answersInARow + 1;
   }
 }

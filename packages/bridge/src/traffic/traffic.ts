@@ -46,6 +46,8 @@ export interface RecentCalls {
   /** The calls that have ended and those that have failed, counted so that about the last twenty matter. */
   recent: number;
   recentFailures: number;
+  /** The answers since the last failure. They are counted only for a whole service. */
+  readonly answersInARow?: number;
 }
 
 /** Statistics for one route's calls to one node. */

@@ -151,6 +151,20 @@ describe("over many calls", { tags: ["long"] }, () => {
     expect((await service.run(20))[1]).toBeLessThan(0.02);
   });
 
+  it("an ejected node soon has its share again when its calls succeed", async () => {
+    await using service = await startService(routesOf(100, { ejectFailing: true }));
+    service.work.fill(service.takes(1000));
+    await service.run(5);
+
+    service.work[1] = raises;
+    await Promise.all([service.run(2), ...Array.from({ length: 60 }, (_, i) => service.call(i))]);
+    expect(service.logged("node failing")).toHaveLength(1);
+
+    service.work[1] = service.work[0];
+    await service.run(8);
+    expect((await service.run(5))[1]).toBeGreaterThan(0.28);
+  });
+
   it("a partner's failures do not steer another cluster's calls", async () => {
     await using service = await startService([...routesOf(100), ...routesOf(100, { from: "partner" })]);
     service.work[1] = raises;
