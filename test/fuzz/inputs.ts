@@ -133,11 +133,27 @@ export class Inputs extends RandomTerms {
     const other = this.pick(kind < 90 ? BY_OTHER : SIGNALS);
     this.#frame(this.#rough ? this.pick(SHAPES) : kind < 75 ? byName : other);
     if (this.#rough && this.once(3)) this.mutate(this.start + 4);
+    if (this.#rough && this.#allowed === "all") this.#restoreJudge();
     this.end = this.at;
     this.#length(this.start);
     // where the whole frame is random the judge cannot know what should come
     const judged = !this.#rough && SENDS.has(this.opcode);
     this.#mark(index, judged ? this.body : this.end);
+  }
+
+  /**
+   * Full trust does not encrypt pids, so a mutation can turn the judge's pid into that of another process. An
+   * exit signal is then rightly delivered there, and may stop the node. This undoes only such a mutation.
+   */
+  #restoreJudge(): void {
+    const judge = Buffer.from(this.known.judge);
+    const [node, creation] = [judge.subarray(0, -12), judge.subarray(-4)];
+    const control = this.bytes.subarray(this.start, Math.min(this.body, this.at));
+
+    for (let at = control.indexOf(node); at >= 0; at = control.indexOf(node, at + 1)) {
+      const end = at + judge.length;
+      if (control.subarray(end - 4, end).equals(creation)) judge.copy(control, at);
+    }
   }
 
   #length(start: number): void {
