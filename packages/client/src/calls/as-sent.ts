@@ -1,7 +1,8 @@
 // The result of `stringKeys` keeps the type of its argument, so that programs can go on using it as that. It
 // is sent as a Map, though, and these types let a call compare that Map with the spec.
 
-import type { KeywordOf, Made, MadeBy, TupleOf, Unconverted } from "../values/make.ts";
+import type { KeywordOf, TupleOf, Unconverted } from "../values/make.ts";
+import type { Made, MadeBy } from "../values/marks.ts";
 
 /** Recursive types would otherwise exceed the compiler's limit. */
 export type MaxDepth = 8;

@@ -11,7 +11,8 @@
 // These checks apply only to the types that `isthmus types` marks with `Sent`. Handwritten types get
 // TypeScript's ordinary check.
 
-import type { MadeBy, TupleOf } from "../values/make.ts";
+import type { TupleOf } from "../values/make.ts";
+import type { HowSent, MadeBy, SentMark } from "../values/marks.ts";
 import type { Fits, MaxDepth, Plain } from "./as-sent.ts";
 
 declare const SENT: unique symbol;
@@ -21,12 +22,6 @@ declare const SENT: unique symbol;
  * was received, or describes a new map.
  */
 export type Sent<How extends "received" | "atom keys" | "mixed keys", Value> = Value & SentMark<How>;
-
-/** A protected member stays out of `keyof`, `Required` and spreads. */
-export declare class SentMark<How> {
-  protected readonly [SENT]?: How;
-}
-type HowSent<Wanted> = Wanted extends SentMark<infer How> ? (unknown extends How ? "none" : How) : "none";
 
 /** The arguments that are worth checking. An object may fit a spec only as it is sent, as with `stringKeys`. */
 export type Candidates<Wanted> =

@@ -49,7 +49,7 @@ export const TYPES = `
 /** What the arguments can use. It also has the stubs, annotations and wrappers that must keep compiling. */
 export const PRELUDE = `
 import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, type ResultOf, stringKeys, struct, tuple } from "@isthmus/client";
-import type { Modules, Shop, ShopFilter, ShopFilterInput, ShopParams, ShopSort } from "./shop.js";
+import type { Modules, Shop, ShopAddressInput, ShopFilter, ShopFilterInput, ShopParams, ShopSort } from "./shop.js";
 declare const shop: Client<Modules>;
 
 const saved = await shop.call("Shop", "saved", []);
@@ -89,6 +89,13 @@ export const stubbedClient: Pick<Client<Modules>, "call"> = { call: async (_modu
 export const key = (id: number) => tuple(atom("user"), id);
 export const spreads = (filter: ShopFilterInput) => [{ ...filter }, { ...struct("X", { a: 1 }) }];
 export const labels: Record<keyof ShopFilterInput, string> = { status: "" };
+const money = struct("Money", { amount: 1 });
+export const keys = (a: keyof typeof params, b: keyof typeof money): string[] => [a, b];
+export const complete: Required<typeof money> = { __struct__: "Money", amount: 1 };
+export const records = (filter: ShopFilterInput): Record<string, unknown>[] => [filter, money, params];
+const addresses: ShopAddressInput[] = [{ city: "Bonn", zip: null }];
+export const twoMarks = (both: ShopAddressInput & ShopFilterInput) => [both.city, stringKeys(money).amount];
+export const values: [number[], (string | null)[], Record<string, number>] = [Object.values(params), Object.values(addresses[0]), params];
 export const passesOn = async <Args extends unknown[]>(client: Client, args: Args) => (await client.call("m", "f", args)).any;
 interface ById { m: { get(id: number): string } }
 // @ts-expect-error
@@ -273,6 +280,7 @@ export const TABLE: readonly Row[] = [
     right: ['{ city: "Bonn", zip: null }'],
     wrong: ['{ city: "Bonn" }', '{ city: "Bonn", zip: 1 }'],
   },
+  { spec: "%{city: String.t(), zip: String.t() | nil}", right: ["addresses[0]"], wrong: ["input"] },
   {
     spec: "page(filter)",
     right: [`{ items: [${OPEN}, saved.filter] }`],
