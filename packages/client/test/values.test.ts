@@ -243,3 +243,10 @@ it("unbounded property names cannot fill the node's atom table", { tags: ["long"
   expect(sent({ name1: 1 })).toBe("%{name1: 1}");
   expect(sent(withTexts({ other: 1 }))).toBe('%{"other" => 1}');
 });
+
+it.each([-9999, -400, -301, -1, 0, 99, 100, 9999])("a DateTime keeps the year %i", (year) => {
+  const date = new Date(0);
+  date.setUTCFullYear(year, 2, 1);
+
+  expect(fromTerm(toTerm(date))).toEqual(date);
+});
