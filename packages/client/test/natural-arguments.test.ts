@@ -1,6 +1,6 @@
 // Calls the libraries as plain JavaScript might. Each call has to do what it says, or fail with a code.
 import { Cookie, startNode, startPg } from "@isthmus/core";
-import { epmdResolver, register, startEpmdServer, staticResolver } from "@isthmus/epmd-client";
+import { epmdResolver, listNames, register, startEpmdServer, staticResolver } from "@isthmus/epmd-client";
 import { loadStrategy, nodeNames, serveClusterEvents } from "@isthmus/strategies";
 import { parseNodeName } from "@isthmus/wire";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -67,6 +67,18 @@ it.each([
     code,
     message: expect.not.stringContaining("s3cret"),
   });
+});
+
+it("accepts harmless values in place of options", async () => {
+  const epmd = await startEpmdServer({ port: 0, addresses: ["127.0.0.1"] });
+  onTestFinished(() => epmd.close());
+  vi.stubEnv("ERL_EPMD_PORT", String(epmd.port));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { fake } = await startFake();
+
+  expect.soft(() => startPg(fake, "pg")).not.toThrow();
+  expect.soft(() => [fake].map(serveClusterEvents)).not.toThrow();
+  expect(await listNames("")).toEqual(await listNames());
 });
 
 it("understands one host, a Map of ports, and a node's name as a string", async () => {

@@ -8,6 +8,8 @@ const FIRST_USER_PORT = 1024;
  * @throws IsthmusError `EPMD_OPTIONS_INVALID`
  */
 export function hostOptions<Options extends { readonly host?: string }>(given: Options | string): Options {
+  // `host && { host }` gives an empty string for an empty environment variable.
+  if (given === "") return {} as Options;
   if (typeof given === "string") return { host: given } as Options;
   // These numbers do no harm: an index, as `names.map(lookupPort)` passes it, and the port that we use anyway.
   if (typeof given === "number" && (given < FIRST_USER_PORT || given === epmdEnvironment().port))

@@ -76,12 +76,14 @@ const ERROR = atom("error");
  * @throws IsthmusError `NAME_TAKEN`, `NODE_CLOSED`, `PROCESS_LIMIT`
  */
 export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptions = {}): ClusterEvents {
-  checkIsOptions(
-    options,
-    "The options of serveClusterEvents",
-    '{ name: "Cluster.Events" }',
-    "STRATEGY_OPTIONS_INVALID",
-  );
+  // `nodes.map(serveClusterEvents)` passes an index.
+  if (typeof options !== "number")
+    checkIsOptions(
+      options,
+      "The options of serveClusterEvents",
+      '{ name: "Cluster.Events" }',
+      "STRATEGY_OPTIONS_INVALID",
+    );
   const { name = "Cluster.Events", limit = 10_000 } = options;
   const logger = boundedLogger(options.logger ?? silentLogger, systemClock);
   const self = atom(node.name);
