@@ -290,6 +290,18 @@ defmodule Isthmus.PoolTest do
       assert {:error, %{reason: {:not_started, :no_workers}}} = Task.await(dropped, @long)
     end
 
+    test "a call that a stopping pool drops goes to the restarted pool", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}), shutdown: 200)
+      async(group, :wait)
+      noted(context, "waiting")
+      dropped = async(group, :pid, :infinity)
+      queued(group, 1)
+
+      stop_supervised!(1)
+      start(context, 1, [])
+      assert {:ok, _} = Task.await(dropped, @long)
+    end
+
     test "a max_memory that a fresh program exceeds gets one warning", %{group: group} = context do
       log =
         capture_log([level: :warning], fn ->

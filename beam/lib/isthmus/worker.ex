@@ -54,9 +54,9 @@ defmodule Isthmus.Worker do
   get no more calls.
 
   A replaced program finishes its calls and streams, however long they take, and then gets SIGTERM. When the pool stops,
-  a program that still has calls gets SIGTERM after half of `:shutdown`, and the calls that are still queued then fail
-  with `{:not_started, :no_workers}`. With `:infinity`, that happens after five seconds, or later if the queue is still
-  getting shorter.
+  a program that still has calls gets SIGTERM after half of `:shutdown`. With `:infinity`, that happens after five
+  seconds, or later if the queue is still getting shorter. The calls that are still queued fail with
+  `{:not_started, :no_workers}`, unless the pool is restarted within half a second of its exit.
 
   ## Failures
 
@@ -90,6 +90,8 @@ defmodule Isthmus.Worker do
   alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Ticket}
 
   @poll_ms 20
+  # How long a supervisor gets to restart a pool before the calls that the pool has dropped fail.
+  @restart_ms 500
 
   @typedoc "A pool, or the name of a group that workers have joined."
   @type group :: GenServer.name() | pid
@@ -244,8 +246,30 @@ defmodule Isthmus.Worker do
       {attempt, {:error, :noproc}} ->
         start(call, deadline, [attempt.replica | tried], overloaded?)
 
+      {attempt, {:error, :"$dropped"}} ->
+        if not is_pid(call.group) and restarted?(call.group, attempt.pid, deadline),
+          do: start(call, deadline),
+          else: {nil, {:error, {:"$no_workers", "The pool has been stopped"}}}
+
       answered ->
         answered
+    end
+  end
+
+  # A stopping pool cannot tell whether its supervisor will start it again, as `:rest_for_one` does.
+  defp restarted?(name, pool, deadline, ms \\ @restart_ms) do
+    current = GenServer.whereis(name)
+
+    cond do
+      current not in [nil, pool] ->
+        true
+
+      min(ms, left(deadline)) <= @poll_ms ->
+        false
+
+      true ->
+        Process.sleep(@poll_ms)
+        restarted?(name, pool, deadline, if(current == pool, do: ms, else: ms - @poll_ms))
     end
   end
 
