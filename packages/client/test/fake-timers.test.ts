@@ -1,3 +1,4 @@
+import { discoverNodes } from "@isthmus/strategies";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { startFake } from "./cluster.ts";
 
@@ -39,6 +40,16 @@ it("ends a drain at its timeout", async () => {
 
   await client.drain(20);
   expect(await outcome).toBe("NODE_CLOSED");
+});
+
+it("lets a test advance a strategy's timers", async () => {
+  const poll = vi.fn();
+  const strategy = { start: ({ clock }) => void clock.after(5000, poll), async stop() {} };
+  const outcome = discoverNodes(strategy, { self: "own@127.0.0.1" }).catch(({ code }) => code);
+
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(poll).toHaveBeenCalledOnce();
+  expect(await outcome).toBe("DISCOVERY_FAILED");
 });
 
 it("lets a test skip to a call's timeout", async () => {

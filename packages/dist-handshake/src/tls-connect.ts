@@ -3,7 +3,8 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
-import { type Clock, type IsthmusError, isIsthmusError, systemClock, takeTurn } from "@isthmus/wire";
+import { type Clock, type IsthmusError, isIsthmusError, takeTurn } from "@isthmus/wire";
+import { connectionClock } from "@isthmus/wire/internal";
 import { handshakeError } from "./errors.ts";
 import { DEFAULT_HANDSHAKE_TIMEOUT_MS } from "./handshake.ts";
 import { ignoreErrors, ignoreErrorsThisTurn } from "./run.ts";
@@ -125,7 +126,7 @@ function runTls(
   const timeoutMs = options.timeoutMs ?? DEFAULT_HANDSHAKE_TIMEOUT_MS;
   return new Promise((resolve, reject) => {
     let settled = false;
-    const timer = (options.clock ?? systemClock).after(timeoutMs, () =>
+    const timer = (options.clock ?? connectionClock).after(timeoutMs, () =>
       failed(tlsTimeout(timeoutMs, isSilent(socket))),
     );
     const onAbort = () =>

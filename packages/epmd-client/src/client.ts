@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import { type Clock, isIsthmusError, systemClock } from "@isthmus/wire";
-import { limitAdvice } from "@isthmus/wire/internal";
+import { type Clock, isIsthmusError } from "@isthmus/wire";
+import { connectionClock, limitAdvice } from "@isthmus/wire/internal";
 import { connectToHost } from "./connect-to-host.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
@@ -53,7 +53,7 @@ export async function exchange<T>(
   const host = options.host ?? "127.0.0.1";
   const port = checkInteger("port", options.port ?? epmdEnvironment().port, 1, 65535);
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-  const { signal, clock = systemClock } = options;
+  const { signal, clock = connectionClock } = options;
   const where = epmdAt(host, port);
   const context = { host, port };
   const aborted = () =>

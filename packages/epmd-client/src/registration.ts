@@ -7,10 +7,9 @@ import {
   isIsthmusError,
   type Logger,
   silentLogger,
-  systemClock,
   type Timer,
 } from "@isthmus/wire";
-import { guarded, guardedLogger } from "@isthmus/wire/internal";
+import { connectionClock, guarded, guardedLogger } from "@isthmus/wire/internal";
 import { DEFAULT_TIMEOUT_MS, discard, type EpmdAddress, exchange } from "./client.ts";
 import { epmdError } from "./errors.ts";
 import { hostOptions } from "./host-options.ts";
@@ -141,7 +140,7 @@ class KeptRegistration implements Registration {
     this.creation = first.creation;
     this.#request = request;
     this.#options = options;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = options.clock ?? connectionClock;
     this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#state = this.#hold(first.socket);
     this.#logger.debug({ name: this.name, creation: this.creation }, "node registered with epmd");

@@ -1,14 +1,12 @@
 import { type AddressInfo, createServer, isIP, isIPv6, type Server, type Socket } from "node:net";
+import { type Clock, isIsthmusError, type Logger, Strangers, silentLogger, type Timer } from "@isthmus/wire";
 import {
-  type Clock,
-  isIsthmusError,
-  type Logger,
-  Strangers,
-  silentLogger,
-  systemClock,
-  type Timer,
-} from "@isthmus/wire";
-import { checkIsOptions, guarded, guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
+  checkIsOptions,
+  connectionClock,
+  guarded,
+  guardedLogger,
+  warnOfLimits,
+} from "@isthmus/wire/internal";
 import { listNames } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { type EpmdErrorCode, epmdError } from "./errors.ts";
@@ -91,7 +89,7 @@ class EmbeddedEpmd implements EpmdServer {
 
   constructor(options: EpmdServerOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = options.clock ?? connectionClock;
     this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#registry = new NodeRegistry(options);
     const close = (oldest: Connection): void => {

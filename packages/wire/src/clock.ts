@@ -31,15 +31,22 @@ export interface TimerOptions {
 /** The longest delay that a Node.js timer supports, about 25 days. A timer with a longer delay fires immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** The real clock. */
-export const systemClock: Clock = {
-  now: () => performance.now(),
-  after(ms, run, { keepAlive = false, afterInput = false } = {}) {
-    return afterInput ? deadline(ms, run, keepAlive) : start(realTime, ms, run, keepAlive);
-  },
-};
+/** The real clock. It uses the global timers, so a test's fake timers can advance it. */
+export const systemClock: Clock = clockWith(globalThis);
+
+/** The clock for nodes and their connections. A test's fake timers advance only its deadlines. */
+export const connectionClock: Clock = clockWith(realTime);
 
 type Timers = Pick<typeof realTime, "setTimeout" | "clearTimeout">;
+
+function clockWith(timers: Timers): Clock {
+  return {
+    now: () => performance.now(),
+    after(ms, run, { keepAlive = false, afterInput = false } = {}) {
+      return afterInput ? deadline(ms, run, keepAlive) : start(timers, ms, run, keepAlive);
+    },
+  };
+}
 
 function start({ setTimeout, clearTimeout }: Timers, ms: number, run: () => void, keepAlive: boolean): Timer {
   const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
@@ -60,7 +67,7 @@ function deadline(ms: number, run: () => void, keepAlive: boolean): Timer {
     nextTurn(() => {
       if (timer === undefined) return;
       if (lateMs < BLOCKED_MS) run();
-      else timer = systemClock.after(Math.min(lateMs, CATCH_UP_MS), run, { keepAlive });
+      else timer = connectionClock.after(Math.min(lateMs, CATCH_UP_MS), run, { keepAlive });
     });
   };
   // Deadlines use the global timers, so that a test can skip to the timeout of a call.

@@ -1,6 +1,6 @@
 import type { Atom, Pid } from "@isthmus/etf";
-import { boundedLogger, type Clock, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
-import { guarded, synchronous } from "@isthmus/wire/internal";
+import { boundedLogger, type Clock, type Logger, stderrLogger } from "@isthmus/wire";
+import { connectionClock, guarded, synchronous } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { keyOf, plainKeyOf } from "./group-key.ts";
@@ -52,7 +52,7 @@ export type CompletePgOptions = ReturnType<typeof completeOptions>;
 
 /** @throws IsthmusError `OPTION_INVALID` */
 export function completeOptions(options: PgOptions) {
-  const clock = options.clock ?? systemClock;
+  const clock = options.clock ?? connectionClock;
   const logger = boundedLogger(options.logger ?? stderrLogger, clock);
   return {
     scope: nameAtom(options.scope ?? "pg"),

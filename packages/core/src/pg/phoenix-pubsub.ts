@@ -1,7 +1,7 @@
 import { Atom, atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { isBytes } from "@isthmus/etf/internal";
-import { boundedLogger, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
-import { catching } from "@isthmus/wire/internal";
+import { boundedLogger, type Logger, stderrLogger } from "@isthmus/wire";
+import { catching, connectionClock } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
@@ -101,7 +101,7 @@ export class PhoenixPubSub implements Disposable {
     const groups = poolGroups(nameAtom(name), poolSize);
     this.#group = groups[0] as Atom;
     this.#node = node;
-    this.#logger = boundedLogger(options.logger ?? stderrLogger, options.clock ?? systemClock);
+    this.#logger = boundedLogger(options.logger ?? stderrLogger, options.clock ?? connectionClock);
     this.#ownsPg = pg === undefined;
     const process = node.processes.spawn({ trapExit: true, onMessage: (message) => this.#message(message) });
     this.#process = process;
