@@ -144,11 +144,13 @@ describe("over many calls", { tags: ["long"] }, () => {
     expect(service.logged("node failing")).toMatchObject([{ name: "api:f0/0" }]);
   });
 
-  it.each([2, 4, 10])("a node on which all %i functions raise is ejected", async (count) => {
+  it.each([2, 4, 10])("a node on which all %i functions raise stays ejected", async (count) => {
     await using service = await startService(routesOf(count, { ejectFailing: true }));
+    const choose = () => Math.floor(count * service.random());
     service.work[1] = raises;
-    await service.run(10);
-    expect((await service.run(20))[1]).toBeLessThan(0.02);
+    await service.run(10, { choose });
+    expect((await service.run(90, { choose }))[1]).toBeLessThan(0.02);
+    expect(service.logged("node no longer failing")).toEqual([]);
   });
 
   it("an ejected node soon has its share again when its calls succeed", async () => {
