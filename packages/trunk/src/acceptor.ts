@@ -5,9 +5,8 @@ import {
   type Logger,
   Strangers,
   silentLogger,
-  systemClock,
 } from "@isthmus/wire";
-import { guarded, guardedLogger, synchronous } from "@isthmus/wire/internal";
+import { connectionClock, guarded, guardedLogger, synchronous } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
 import { type AcceptedLink, AcceptingHandshake } from "./handshake.ts";
 import { trunkLimits } from "./limits.ts";
@@ -73,7 +72,7 @@ export class TrunkAcceptor {
   constructor(options: AcceptorOptions) {
     this.#options = options;
     this.site = options.site;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = options.clock ?? connectionClock;
     this.#logger = boundedLogger(options.logger ?? silentLogger, this.#clock);
     this.#pending = new Strangers(options.maxPending ?? 64, (abort) => abort(), this.#clock);
   }
