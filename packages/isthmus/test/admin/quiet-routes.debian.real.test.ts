@@ -69,12 +69,18 @@ it("healthy bridges do not hide one whose calls are slow", () => {
 
 it("a busy pattern may keep its usual share of failures", () => {
   const recording = overTime((at) => calls("api:*", 3 * at, 30_000 * at), 150);
-  // The first hour shows what is usual.
-  expect(firedAlerts([recording], 65)).toEqual([]);
+  // The first two hours show what is usual.
+  expect(firedAlerts([recording], 125)).toEqual([]);
 });
 
 it.each([0, 0.02])("a function that breaks shows under a pattern with %f failures a minute", (usual) => {
   const failures = (at: number) => Math.floor(usual * at) + Math.max(0, at - 120);
   const recording = overTime((at) => calls("api:*", failures(at), 30_000 * at), 136);
   expect(firedAlerts([recording], 120)).toEqual(["IsthmusCallsFail"]);
+});
+
+it("an earlier burst of failures does not hide a function that breaks under a pattern", () => {
+  const failures = (at: number) => (at > 30 ? 200 : 0) + Math.max(0, at - 250);
+  const recording = overTime((at) => calls("api:*", failures(at), 600 * at), 266);
+  expect(firedAlerts([recording], 250)).toEqual(["IsthmusCallsFail"]);
 });
