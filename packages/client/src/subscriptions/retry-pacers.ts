@@ -1,10 +1,9 @@
 import { limitedBy } from "../calls/explained.ts";
 import { RetryPacer } from "./retry-pacer.ts";
 
-/** Keeps one pace for each function or server, so that a slow or absent one does not delay the others. */
+/** Keeps one pace for each route, so that a slow or absent one does not delay the others. */
 export class RetryPacers {
   readonly #pacers = new Map<string | undefined, RetryPacer>();
-  readonly #busy = new Set<RetryPacer>();
 
   /** The pacer for a reload that has failed with this error. */
   after(error: unknown): RetryPacer {
@@ -12,7 +11,7 @@ export class RetryPacers {
     const known = this.#pacers.get(key);
     if (known !== undefined) return known;
 
-    const pacer = new RetryPacer(this.#busy);
+    const pacer = new RetryPacer();
     this.#pacers.set(key, pacer);
     return pacer;
   }

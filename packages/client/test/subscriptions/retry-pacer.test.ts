@@ -11,10 +11,6 @@ afterEach(() => void vi.useRealTimers());
 
 const LIMIT = new IsthmusError("LIMIT_REACHED", "Too many.");
 
-function failure(error: Error, operation: string): unknown {
-  return explained(error, { kind: "function", to: atom("app"), operation, sent: [] }, false);
-}
-
 /** A route whose burst has just been used up by the first reloads. @returns whether a call is allowed */
 function route(perSecond: number): () => boolean {
   let tokens = 0;
@@ -41,15 +37,11 @@ it.each([
   { clients: 1, reloads: 500, perSecond: 30 },
   { clients: 1, reloads: 10_000, perSecond: 1000 },
   { clients: 5, reloads: 2000, perSecond: 100 },
-  { clients: 1, functions: 12, reloads: 960, perSecond: 100 },
-  { clients: 1, functions: 40, reloads: 2000, perSecond: 100 },
 ])(
   "$reloads reloads of $clients clients leave room in a rate of $perSecond",
-  ({ clients, functions = 1, reloads, perSecond }) => {
+  ({ clients, reloads, perSecond }) => {
     const isAllowed = route(perSecond);
-    const pacers = Array.from({ length: clients }, () => new RetryPacers()).flatMap((client) =>
-      Array.from({ length: functions }, (_, i) => client.after(failure(LIMIT, `get_${i}/1`))),
-    );
+    const pacers = Array.from({ length: clients }, () => new RetryPacer());
     let reloaded = 0;
     const retry = (pacer: RetryPacer): void => {
       if (isAllowed()) {
@@ -60,8 +52,7 @@ it.each([
         setTimeout(() => pacer.enqueue(() => retry(pacer)), 100);
       }
     };
-    for (const pacer of pacers)
-      for (let i = 0; i < reloads / pacers.length; i++) pacer.enqueue(() => retry(pacer));
+    for (const pacer of pacers) for (let i = 0; i < reloads / clients; i++) pacer.enqueue(() => retry(pacer));
 
     const requests: boolean[] = [];
     while (reloaded < reloads) {
@@ -95,6 +86,8 @@ it("only a limit slows the retries down, and not for ever", () => {
 
 it("a limit slows only the retries of its own function, and a request that is too large slows none", () => {
   const pacers = new RetryPacers();
+  const failure = (error: Error, operation: string): unknown =>
+    explained(error, { kind: "function", to: atom("app"), operation, sent: [] }, false);
   const tooLarge = new IsthmusError("LIMIT_REACHED", "Too large.", { context: { isTooLarge: true } });
 
   for (const error of [failure(LIMIT, "slow/1"), failure(tooLarge, "quick/1")])

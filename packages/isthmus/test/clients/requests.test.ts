@@ -1,6 +1,7 @@
 import { type Client, isTemporary, stringKeys, struct } from "@isthmus/client";
 import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
+import { RetryPacers } from "../../../client/src/subscriptions/retry-pacers.ts";
 import { LONG, PUBSUB, routesTo, Scene, startScene, toShop } from "./scene.ts";
 
 const REQUESTS: Record<string, (client: Client, value?: unknown) => Promise<unknown>> = {
@@ -180,4 +181,21 @@ describe("a list of cookies", () => {
     await bridge.reload(scene.options({ web: { cookie: "new" } }));
     expect(await client.call(":app", "run", [1], LONG)).toBe(1);
   });
+});
+
+it("paces the retries of one route's functions together, and those of another route apart", async () => {
+  const route = { from: "web", to: "shop", nodes: ["shop*"], rate: { perSecond: 0.001, burst: 1 } };
+  const routes = ["app:get_*", "app:run/1"].map((name) => ({ ...route, function: name }));
+  const { client } = await startScene({ routes });
+  const pacers = new RetryPacers();
+  const pacerOf = async (name: string) => {
+    await outcome(client.call(":app", name, [1], LONG));
+    const error = await client.call(":app", name, [1], LONG).catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: "LIMIT_REACHED" });
+    return pacers.after(error);
+  };
+
+  const shared = await pacerOf("get_cart");
+  expect(await pacerOf("get_order")).toBe(shared);
+  expect(await pacerOf("run")).not.toBe(shared);
 });
