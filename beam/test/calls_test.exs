@@ -72,5 +72,9 @@ defmodule Isthmus.CallsTest do
       assert {:error, error} = Isthmus.Pool.try_call(:erlang, :exit, [kind])
       assert error.message =~ ~r/\A[ -~]{1,400}\z/
     end
+
+    assert {:error, error} = Isthmus.Pool.try_call(:erlang, :exit, [{:too_long, 7 ** 20_000}])
+    assert error.message =~ "failed with a large term"
+    assert to_string(:isthmus_pool.format_error(error.reason)) =~ "failed with a large term"
   end
 end

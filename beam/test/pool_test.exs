@@ -302,6 +302,20 @@ defmodule Isthmus.PoolTest do
       assert {:ok, _} = Task.await(dropped, @long)
     end
 
+    test "a dropped call fails if the pool's registry stops too", context do
+      start_supervised!({Registry, keys: :unique, name: StoppingRegistry})
+      name = {:via, Registry, {StoppingRegistry, :pool}}
+      start(%{context | group: name}, 1, limits: ~s({"concurrency": 1}), shutdown: 200)
+      async(name, :wait)
+      noted(context, "waiting")
+      dropped = async(name, :pid, :infinity)
+      queued(name, 1)
+
+      stop_supervised!(1)
+      stop_supervised!(StoppingRegistry)
+      assert {:error, %{reason: {:not_started, :no_workers}}} = Task.await(dropped, @long)
+    end
+
     test "a max_memory that a fresh program exceeds gets one warning", %{group: group} = context do
       log =
         capture_log([level: :warning], fn ->

@@ -261,7 +261,12 @@ defmodule Isthmus.Pool do
   defp show(%{__struct__: name, __exception__: true, message: text}) when is_atom(name) and is_binary(text),
     do: "#{show(name)}: #{show(text)}"
 
-  defp show(kind), do: kind |> inspect(structs: false, limit: 10, printable_limit: 200) |> String.slice(0, 300)
+  # The limits of `inspect` do not apply to an integer, and printing a long one takes seconds.
+  defp show(kind) do
+    if is_binary(kind) or :erlang.external_size(kind) <= 4096,
+      do: kind |> inspect(structs: false, limit: 10, printable_limit: 200) |> String.slice(0, 300),
+      else: "a large term"
+  end
 
   @spec warn_unserved(service()) :: :ok
   defp warn_unserved(service) do

@@ -257,6 +257,7 @@ defmodule Isthmus.Worker do
   end
 
   # A stopping pool cannot tell whether its supervisor will start it again, as `:rest_for_one` does.
+  @spec restarted?(GenServer.name(), pid, integer | :infinity, integer) :: boolean
   defp restarted?(name, pool, deadline, ms \\ @restart_ms) do
     current = GenServer.whereis(name)
 
@@ -271,6 +272,9 @@ defmodule Isthmus.Worker do
         Process.sleep(@poll_ms)
         restarted?(name, pool, deadline, if(current == pool, do: ms, else: ms - @poll_ms))
     end
+  rescue
+    # The pool's name is in a registry that has stopped too.
+    ArgumentError -> false
   end
 
   defp json_library(group, options) do
