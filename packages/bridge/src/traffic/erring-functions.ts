@@ -12,16 +12,11 @@ const MAX_FUNCTIONS = 1000;
 export class ErringFunctions {
   readonly #errorsInARow = new Map<string, number>();
   #newSinceGoodResult = 0;
-  /** The first function that has given an error since the last good result, and whether another has followed. */
-  #firstToErr: string | undefined;
-  #haveSeveralErred = false;
 
   record(mfa: string, isError: boolean): void {
     if (!isError) {
       if (this.#errorsInARow.size > 0) this.#errorsInARow.delete(mfa);
       this.#newSinceGoodResult = 0;
-      this.#firstToErr = undefined;
-      this.#haveSeveralErred = false;
       return;
     }
 
@@ -29,18 +24,10 @@ export class ErringFunctions {
     const before = this.#errorsInARow.get(mfa) ?? 0;
     this.#errorsInARow.set(mfa, before + 1);
     if (before === 0) this.#newSinceGoodResult++;
-
-    this.#firstToErr ??= mfa;
-    if (mfa !== this.#firstToErr) this.#haveSeveralErred = true;
   }
 
   /** Whether the next call of a function will probably give an error too. */
   includes(mfa: string): boolean {
     return this.#newSinceGoodResult >= WHOLE_NODE || (this.#errorsInARow.get(mfa) ?? 0) >= ERRORS_IN_A_ROW;
-  }
-
-  /** Whether a function keeps giving errors, and is alone in that. */
-  isIsolated(mfa: string): boolean {
-    return !this.#haveSeveralErred && this.includes(mfa);
   }
 }

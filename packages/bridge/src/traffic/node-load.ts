@@ -23,6 +23,7 @@ export class NodeLoad implements RecentCalls {
   recent = 0;
   recentFailures = 0;
   answersInARow = 0;
+  failuresOfOneFunction = 0;
   /** Like `recent` and `recentFailures`, except that `{error, _}` counts too, and that both fade with time. */
   results = 0;
   errors = 0;
@@ -33,6 +34,7 @@ export class NodeLoad implements RecentCalls {
   readonly erring = new ErringFunctions();
   readonly #service: { failures: number };
   readonly #batches: CallBatch[] = [];
+  #lastFailedFunction: string | undefined;
 
   constructor(connection: Pick<Connection, "closeReason">, service: { failures: number }) {
     this.connection = connection;
@@ -62,11 +64,20 @@ export class NodeLoad implements RecentCalls {
     // Either the caller has gone, which is not this node's fault, or this record goes with the node.
     if (outcome === "noconnection") return;
 
-    // One broken function gets a verdict of its own, and must not have the node ejected for the others.
-    const hasFailed = !isAnswer(outcome);
-    if (!hasFailed || !this.erring.isIsolated(mfa)) this.#countForVerdict(Number(hasFailed));
+    const failures = isAnswer(outcome) ? 0 : 1;
+    this.failures += failures;
+    this.#service.failures += failures;
+    this.recent = this.recent * DECAY + 1;
+    this.recentFailures = this.recentFailures * DECAY + failures;
 
-    const isError = returnedError || hasFailed;
+    if (failures === 0) this.answersInARow++;
+    else {
+      this.answersInARow = 0;
+      this.failuresOfOneFunction = mfa === this.#lastFailedFunction ? this.failuresOfOneFunction + 1 : 1;
+      this.#lastFailedFunction = mfa;
+    }
+
+    const isError = returnedError || failures > 0;
     this.results = this.results * DECAY + 1;
     this.errors = this.errors * DECAY + Number(isError);
     this.erring.record(mfa, isError);
@@ -82,13 +93,5 @@ export class NodeLoad implements RecentCalls {
       this.inFlight -= expired.inFlight;
       expired.inFlight = 0;
     }
-  }
-
-  #countForVerdict(failures: number): void {
-    this.failures += failures;
-    this.#service.failures += failures;
-    this.recent = this.recent * DECAY + 1;
-    this.recentFailures = this.recentFailures * DECAY + failures;
-    this.answersInARow = failures > 0 ? 0 : this.answersInARow + 1;
   }
 }

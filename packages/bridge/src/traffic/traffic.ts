@@ -46,8 +46,10 @@ export interface RecentCalls {
   /** The calls that have ended and those that have failed, counted so that about the last twenty matter. */
   recent: number;
   recentFailures: number;
-  /** The answers since the last failure. They are counted only for a whole service. */
+  /** For a whole service, the answers since the last failure. */
   readonly answersInARow?: number;
+  /** For a whole service, how many of the latest failures came from the same function. */
+  readonly failuresOfOneFunction?: number;
 }
 
 /** Statistics for one route's calls to one node. */
