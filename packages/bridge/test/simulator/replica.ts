@@ -25,7 +25,11 @@ export class Replica {
     const { beams, history } = this.#world;
     const log = (fields, message: string): void => {
       const beam = beams.get(fields.node);
-      if (message === "node connected" && beam?.isAlive) beam.hasMetBridge = true;
+      if (message === "node connected" && beam?.isAlive) {
+        // A handshake with the node's previous incarnation can end after this one has started.
+        const creation = this.bridge?.router(fields.cluster).node.connection(fields.node)?.peerCreation;
+        if (creation === undefined || creation === beam.creation) beam.hasMetBridge = true;
+      }
       history.logged.add(message);
       if (fields.code === "INTERNAL_ERROR" || fields.err !== undefined)
         history.violate("no crash", `${message}: ${fields.err?.stack ?? fields.reason}`);
