@@ -7,14 +7,15 @@ import { LaneBudget } from "../../src/router/flow/lane-budget.ts";
 const MIB = 2 ** 20;
 const SIZE = 10_000;
 
-/** The lanes to a receiver that is too slow for anybody to be paused. */
-function start() {
+/** The lanes to a receiver that by default is too slow for anybody to be paused. */
+function start(receiver = { isSlow: true, isBehind: true }) {
   const clock = new FakeClock();
   const warn = vi.fn();
-  const lanes = new LaneBudget({ isSlow: true }, clock, { ...silentLogger, warn });
-  const source = { peer: atom("shop@h") };
+  const lanes = new LaneBudget(receiver, clock, { ...silentLogger, warn });
+  const source = { peer: atom("shop@h"), pause: vi.fn(), resume: vi.fn() };
   const direction = {
-    from: { id: "shop", nodeOf: ({ node }) => node },
+    from: { id: "shop", nodeOf: ({ node }) => node, limits: { message: { fragments: { countBusy() {} } } } },
+    queues: { find: () => undefined },
     to: { limits: { backlogs: { maxBytes: 1024 * MIB, usage: 0 }, laneBytes: 0 } },
   };
   const hop = { direction, source, target: { peer: atom("billing@h") } };
@@ -36,6 +37,28 @@ it("heavy processes leave room for a light one that sends messages of the same s
 
   expect(lanes.bytes / MIB).toBeCloseTo(51.4, 1);
   expect([send(0), send(10), send(10)]).toEqual([false, true, false]);
+});
+
+it("a sender with a lane is slowed down without a warning, only while its receiver has caught up", () => {
+  const receiver = { isSlow: false, isBehind: true };
+  const { clock, warn, hop, send } = start(receiver);
+  for (let count = 0; count < 100; count++) send(0);
+  expect(hop.source.pause).not.toHaveBeenCalled();
+
+  receiver.isBehind = false;
+  for (let count = 0; count < 10; count++) send(0);
+  expect(hop.source.pause).toHaveBeenCalledOnce();
+  expect(warn).not.toHaveBeenCalled();
+
+  receiver.isBehind = true;
+  clock.advance(10);
+  expect(hop.source.resume).toHaveBeenCalledOnce();
+});
+
+it("many processes with one waiting message each do not pause their node", () => {
+  const { hop, send } = start({ isSlow: false, isBehind: false });
+  for (let process = 0; process < 100; process++) send(process);
+  expect(hop.source.pause).not.toHaveBeenCalled();
 });
 
 it("a node that is paused again and again is named every 30 seconds", () => {

@@ -206,13 +206,26 @@ export class LaneBudget {
     return direction.queues.find(source.peer, target.peer)?.isStalled !== true;
   }
 
-  /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
   #mustPause(signal: LaneSignal): boolean {
+    return (this.#outrunsBridge(signal) || this.#holdsTooMuch(signal)) && this.#mayPause(signal);
+  }
+
+  /**
+   * Queueing is faster than forwarding, so a process that saturates the bridge would stay in its lane after its
+   * receiver has caught up. A short lane empties by itself, and a pause would only delay the other processes.
+   */
+  #outrunsBridge(signal: LaneSignal): boolean {
+    if (this.#scheduler.isBehind) return false;
+    return this.#heldBytes.of(payerOf(signal, signal.size).process) > THRESHOLDS.shareBytes;
+  }
+
+  /** A lone sender is paused at half of the budget, so that a smaller burst delays nobody. */
+  #holdsTooMuch(signal: LaneSignal): boolean {
     const { laneBytes } = THRESHOLDS;
     // The margin of a quarter does not apply to the shared memory. Otherwise, a few slow receivers that fill
     // that memory would pause the senders in every cluster.
     const spare = Math.min(this.#freeInBudgets(signal, laneBytes) - laneBytes / 4, queueMemory.freeBytes);
-    return this.#heldBytes.of(signal.source) > 2 * spare && this.#mayPause(signal);
+    return this.#heldBytes.of(signal.source) > 2 * spare;
   }
 
   /**
@@ -232,7 +245,7 @@ export class LaneBudget {
     source.pause();
 
     this.#timer ??= this.#clock.after(TICK_MS, this.#reviewPauses);
-    this.logPause(signal);
+    if (this.#holdsTooMuch(signal)) this.logPause(signal);
   }
 
   /** Names the node that has been paused for this receiver. */
