@@ -202,7 +202,9 @@ it.each(Object.entries(LOG_MESSAGES))("%s explains what it logs, in log-messages
   expect(Object.keys(facts).sort()).toEqual([...loggedBy(name).keys()].sort());
 });
 
-it("isthmus explain has the meaning and the advice of each code and message, which the pages may only name", () => {
+it("isthmus explain has the meaning and the advice of each code and message, which the pages may only name", {
+  tags: ["long"],
+}, () => {
   const topics = [
     ...Array.from(errorFacts(), ([code, facts]) => Array.from(facts, (fact) => [code, fact] as const)).flat(),
     ...Object.values(LOG_MESSAGES).flatMap((facts) => Object.entries(facts)),

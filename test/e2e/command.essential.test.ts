@@ -114,7 +114,7 @@ routes:
 describe("the demo", () => {
   const demo = join(root, "examples/two-clusters/demo.mjs");
 
-  it("passes with real BEAM nodes", async () => {
+  it("passes with real BEAM nodes", { tags: ["long"] }, async () => {
     const shown = start([demo, "--once"]);
     expect(await shown.ended, shown.output).toBe(0);
     expect(shown.output).toContain("real BEAM nodes");

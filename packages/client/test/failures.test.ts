@@ -121,7 +121,7 @@ it("handlers do not see the AsyncLocalStorage context in which the connection wa
     );
 });
 
-it("writable holds a loop back while the other node reads nothing", async () => {
+it("writable holds a loop back while the other node reads nothing", { tags: ["long"] }, async () => {
   const { fake, open } = await startFake();
   const { node } = await open();
   const sink = fake.spawn({ onMessage: () => undefined });

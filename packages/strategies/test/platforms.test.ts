@@ -88,7 +88,9 @@ describe("ecs", () => {
       .toEqual(["app@10.0.0.2", "app@10.0.0.3"]);
   });
 
-  it("finds the other services while one does not exist, and fails if none exists", async () => {
+  it("finds the other services while one does not exist, and fails if none exists", {
+    tags: ["long"],
+  }, async () => {
     const { url } = await api([task(1)]);
     const where = { cluster: "live", region: "eu-west-1", endpoint: url, pollingInterval: 100 };
     const run = runStrategy(ecs({ ...where, service: ["planned", "shop"] }));

@@ -134,7 +134,7 @@ describe("rancher", () => {
       { code: "HTTP_FAILED" },
     ],
     ["nothing", () => undefined, { code: "HTTP_FAILED" }],
-  ])("%s is a failure, or an empty list with compat", async (_, respond, error) => {
+  ])("%s is a failure, or an empty list with compat", { tags: ["long"] }, async (_, respond, error) => {
     expect((await running(respond, { timeout: 1000 })).first).toMatchObject({ ok: false, error });
     expect((await running(respond, { timeout: 1000 }, true)).first).toEqual({ ok: true, nodes: [] });
   });
