@@ -2,6 +2,18 @@
 import { describe, expect, it } from "vitest";
 import { declines, hangs, OK, raises, routesOf, startService } from "./service.ts";
 
+/** Makes the first function fail on the second node. @returns how many other calls each node gets */
+function breakOneFunction(service, fail) {
+  const healthy = [0, 0, 0];
+  for (const at of healthy.keys())
+    service.work[at] = (i) => {
+      if (i === 0) return at === 1 ? fail() : OK;
+      healthy[at]++;
+      return service.takes(250)();
+    };
+  return healthy;
+}
+
 it("a stuck node gets few calls, and is named, although each function is rarely called", {
   tags: ["long"],
 }, async () => {
@@ -72,13 +84,7 @@ describe("over many calls", { tags: ["long"] }, () => {
     ["a pattern", [{ ...routesOf(1)[0], function: "api:*" }], 99],
   ])("a busy function's errors do not keep the others from a node: %s", async (_, routes, others) => {
     await using service = await startService(routes);
-    const healthy = [0, 0, 0];
-    for (const at of healthy.keys())
-      service.work[at] = (i) => {
-        if (i === 0) return at === 1 ? declines() : OK;
-        healthy[at]++;
-        return service.takes(250)();
-      };
+    const healthy = breakOneFunction(service, declines);
 
     const choose = () => (service.random() < 0.8 ? 0 : 1 + Math.floor(others * service.random()));
     await service.run(60, { choose });
@@ -126,13 +132,7 @@ describe("over many calls", { tags: ["long"] }, () => {
 
   it("a busy function that fails on one node does not eject that node for the others", async () => {
     await using service = await startService(routesOf(10, { ejectFailing: true }));
-    const healthy = [0, 0, 0];
-    for (const at of healthy.keys())
-      service.work[at] = (i) => {
-        if (i === 0) return at === 1 ? raises() : OK;
-        healthy[at]++;
-        return service.takes(250)();
-      };
+    const healthy = breakOneFunction(service, raises);
 
     // A job calls the broken function in bursts.
     for (let burst = 0; burst < 4; burst++) {
