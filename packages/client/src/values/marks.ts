@@ -1,5 +1,5 @@
-// Marks that a typed call can read from a type, and that the rest of a program should not notice. Hiding one
-// takes three steps:
+// Typed calls need to know how a value will be sent, for example as a tuple. So we add a mark to its type,
+// which exists only at compile time. To keep a mark from breaking the user's own types, we hide it in three ways:
 //
 // - It is a protected member, which stays out of `keyof`, `Required` and spreads.
 // - Its interface is merged with a namespace. Otherwise TypeScript would not assign it to a `Record`.

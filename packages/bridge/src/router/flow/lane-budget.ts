@@ -211,8 +211,9 @@ export class LaneBudget {
   }
 
   /**
-   * Queueing is faster than forwarding, so a process that saturates the bridge would stay in its lane after its
-   * receiver has caught up. A short lane empties by itself, and a pause would only delay the other processes.
+   * Whether a process still has many messages queued although their receiver has caught up. The bridge queues
+   * faster than it forwards, so that queue would keep growing unless we pause the sender's node. A short queue
+   * empties by itself, and pausing for it would only delay the node's other processes.
    */
   #outrunsBridge(signal: LaneSignal): boolean {
     if (this.#scheduler.isBehind) return false;
