@@ -3,6 +3,7 @@ import { silentLogger } from "@isthmus/wire";
 import { expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { LaneBudget } from "../../src/router/flow/lane-budget.ts";
+import { SignalQueue } from "../../src/router/flow/signal-queue.ts";
 
 const MIB = 2 ** 20;
 const SIZE = 10_000;
@@ -53,6 +54,24 @@ it("a sender with a lane is slowed down without a warning, only while its receiv
   receiver.isBehind = true;
   clock.advance(10);
   expect(hop.source.resume).toHaveBeenCalledOnce();
+});
+
+it("a lane that waits for a name lookup does not pause its node", async () => {
+  const { hop, send } = start({ isSlow: false, isBehind: false });
+  const { direction, source } = hop;
+  const onEmpty = vi.fn();
+  const queue = new SignalQueue(direction.from.limits.message, onEmpty);
+  direction.queues.find = () => queue;
+
+  const lookup = { reason: "backlog", until: Promise.resolve() };
+  const budget = { take: () => 0, release() {} };
+  queue.append({ source, bytes: 0, budget, step: () => "done" }, lookup);
+  for (let count = 0; count < 100; count++) send(0);
+  expect(source.pause).not.toHaveBeenCalled();
+
+  await expect.poll(() => onEmpty).toHaveBeenCalled();
+  for (let count = 0; count < 10; count++) send(0);
+  expect(source.pause).toHaveBeenCalledOnce();
 });
 
 it("many processes with one waiting message each do not pause their node", () => {

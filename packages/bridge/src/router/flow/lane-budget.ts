@@ -217,6 +217,11 @@ export class LaneBudget {
    */
   #outrunsBridge(signal: LaneSignal): boolean {
     if (this.#scheduler.isBehind) return false;
+
+    // A lane that waits for something else, such as a name lookup, would not drain during the pause.
+    const { direction, source, target } = signal;
+    if (direction.queues.find(source.peer, target.peer)?.isWaiting === true) return false;
+
     return this.#heldBytes.of(payerOf(signal, signal.size).process) > THRESHOLDS.shareBytes;
   }
 
