@@ -4,7 +4,7 @@
 /** One error can be an ordinary result. */
 const ERRORS_IN_A_ROW = 2;
 /** If this many functions begin to give errors without a good result in between, the cause is the node. */
-const WHOLE_NODE = 5;
+export const WHOLE_NODE = 5;
 /** The callers of a pattern can make up functions. */
 const MAX_FUNCTIONS = 1000;
 

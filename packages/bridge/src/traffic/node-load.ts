@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { isAnswer } from "../router/relations/call.ts";
 import type { Outcome } from "../tracing/span.ts";
-import { ErringFunctions } from "./erring-functions.ts";
+import { ErringFunctions, WHOLE_NODE } from "./erring-functions.ts";
 import { DECAY, type RecentCalls } from "./traffic.ts";
 
 /** A call counts for the whole service for this long. Long polls would otherwise outweigh all real work. */
@@ -24,6 +24,7 @@ export class NodeLoad implements RecentCalls {
   recentFailures = 0;
   answersInARow = 0;
   failuresOfOneFunction = 0;
+  isRepeatedFailure = false;
   /** Like `recent` and `recentFailures`, except that `{error, _}` counts too, and that both fade with time. */
   results = 0;
   errors = 0;
@@ -34,7 +35,8 @@ export class NodeLoad implements RecentCalls {
   readonly erring = new ErringFunctions();
   readonly #service: { failures: number };
   readonly #batches: CallBatch[] = [];
-  #lastFailedFunction: string | undefined;
+  /** The last few functions that have failed, with the latest first. */
+  #failedFunctions: string[] = [];
 
   constructor(connection: Pick<Connection, "closeReason">, service: { failures: number }) {
     this.connection = connection;
@@ -71,16 +73,22 @@ export class NodeLoad implements RecentCalls {
     this.recentFailures = this.recentFailures * DECAY + failures;
 
     if (failures === 0) this.answersInARow++;
-    else {
-      this.answersInARow = 0;
-      this.failuresOfOneFunction = mfa === this.#lastFailedFunction ? this.failuresOfOneFunction + 1 : 1;
-      this.#lastFailedFunction = mfa;
-    }
+    else this.#failed(mfa);
 
     const isError = returnedError || failures > 0;
     this.results = this.results * DECAY + 1;
     this.errors = this.errors * DECAY + Number(isError);
     this.erring.record(mfa, isError);
+  }
+
+  #failed(mfa: string): void {
+    const earlier = this.#failedFunctions;
+    this.answersInARow = 0;
+    this.failuresOfOneFunction = mfa === earlier[0] ? this.failuresOfOneFunction + 1 : 1;
+    this.isRepeatedFailure = earlier.includes(mfa);
+
+    const others = earlier.filter((other) => other !== mfa);
+    this.#failedFunctions = [mfa, ...others].slice(0, WHOLE_NODE - 1);
   }
 
   /** @param fading the share of their weight that earlier results keep */

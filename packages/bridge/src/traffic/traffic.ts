@@ -50,6 +50,8 @@ export interface RecentCalls {
   readonly answersInARow?: number;
   /** For a whole service, how many of the latest failures came from the same function. */
   readonly failuresOfOneFunction?: number;
+  /** For a whole service, whether the latest failure came from one of the few functions that failed before it. */
+  readonly isRepeatedFailure?: boolean;
 }
 
 /** Statistics for one route's calls to one node. */

@@ -2,12 +2,12 @@
 import { describe, expect, it } from "vitest";
 import { declines, hangs, OK, raises, routesOf, startService } from "./service.ts";
 
-/** Makes the first function fail on the second node. @returns how many other calls each node gets */
-function breakOneFunction(service, fail) {
+/** Makes the first `count` functions fail on the second node. @returns how many other calls each node gets */
+function breakFunctions(service, fail, count = 1) {
   const healthy = [0, 0, 0];
   for (const at of healthy.keys())
     service.work[at] = (i) => {
-      if (i === 0) return at === 1 ? fail() : OK;
+      if (i < count) return at === 1 ? fail() : OK;
       healthy[at]++;
       return service.takes(250)();
     };
@@ -84,7 +84,7 @@ describe("over many calls", { tags: ["long"] }, () => {
     ["a pattern", [{ ...routesOf(1)[0], function: "api:*" }], 99],
   ])("a busy function's errors do not keep the others from a node: %s", async (_, routes, others) => {
     await using service = await startService(routes);
-    const healthy = breakOneFunction(service, declines);
+    const healthy = breakFunctions(service, declines);
 
     const choose = () => (service.random() < 0.8 ? 0 : 1 + Math.floor(others * service.random()));
     await service.run(60, { choose });
@@ -132,7 +132,7 @@ describe("over many calls", { tags: ["long"] }, () => {
 
   it("a busy function that fails on one node does not eject that node for the others", async () => {
     await using service = await startService(routesOf(10, { ejectFailing: true }));
-    const healthy = breakOneFunction(service, raises);
+    const healthy = breakFunctions(service, raises);
 
     // A job calls the broken function in bursts.
     for (let burst = 0; burst < 4; burst++) {
@@ -142,6 +142,19 @@ describe("over many calls", { tags: ["long"] }, () => {
 
     expect(healthy[1]).toBeGreaterThan(0.8 * healthy[0]);
     expect(service.logged("node failing")).toMatchObject([{ name: "api:f0/0" }]);
+  });
+
+  it.each([1, 2, 3, 4])("a node returns after an outage with %i of 10 functions broken", async (count) => {
+    await using service = await startService(routesOf(10, { ejectFailing: true }));
+    const choose = () => Math.floor((service.random() < 0.7 ? count : 10) * service.random());
+    service.work[1] = raises;
+    await service.run(5, { choose });
+
+    const healthy = breakFunctions(service, raises, count);
+    await service.run(90, { choose });
+    healthy.fill(0);
+    await service.run(30, { choose });
+    expect(healthy[1]).toBeGreaterThan(0.8 * healthy[0]);
   });
 
   it.each([2, 4, 10])("a node on which all %i functions raise stays ejected", async (count) => {
