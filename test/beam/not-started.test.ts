@@ -55,6 +55,21 @@ async function reason(shop: Beam, name: string, deed: string): Promise<string> {
   return erlang;
 }
 
+/** Stops the callers, and checks their outcomes against the journal. */
+async function checkedCalls(scene: ServiceScene, shop: Beam) {
+  const printed = await shop.eval("service_probe:stop_calls()");
+  const calls = Array.from(printed.matchAll(/\{(\d+),(\w+),(\w+)\}/g), ([, id, name, outcome]) => ({
+    id,
+    name,
+    outcome,
+  }));
+
+  const ran = scene.ran();
+  expect(calls.filter(({ id, outcome }) => NOT_STARTED.includes(outcome) && ran.has(id))).toEqual([]);
+  expect(calls.filter(({ id, outcome }) => outcome === "ok" && !ran.has(id))).toEqual([]);
+  return calls;
+}
+
 it("only a new strict bridge's own refusals are certain", async () => {
   const scene = await ServiceScene.start();
   const [shop] = await Promise.all([scene.node("shop1"), scene.node("billing1")]);
@@ -74,6 +89,11 @@ it("only a new strict bridge's own refusals are certain", async () => {
   expect(await reason(shop, "far", LARGE)).toBe("{failed,system_limit}");
   expect(await reason(shop, "far", UNLISTED)).toBe("{failed,undef}");
 
+  // A list that is behind could still show what the bridge promised before a reload.
+  await shop.eval("erlang:suspend_process(whereis(isthmus))");
+  expect(await reason(shop, "small", LARGE)).toBe("{failed,system_limit}");
+  await shop.eval("erlang:resume_process(whereis(isthmus))");
+
   for (const [boundary, release] of [
     ["strict", "0.7.0"],
     ["standard", "today"],
@@ -89,6 +109,30 @@ it("only a new strict bridge's own refusals are certain", async () => {
     expect(await reason(shop, "small", LARGE)).toBe("{failed,system_limit}");
     expect(await reason(shop, "small", imitation)).toBe("{failed,undef}");
   }
+});
+
+it.each([
+  ["moves a function to an older site", "far", "strict"],
+  ["leaves the strict boundary", "capped", "standard"],
+])("holds just after a reload that %s", async (_, relayed, boundary) => {
+  const scene = await ServiceScene.start();
+  const [shop] = await Promise.all(["shop1", "billing1", "billing2", "billing3"].map((n) => scene.node(n)));
+  const { north, south } = await twoSites(scene, 3);
+  await scene.bridge("south", { ...south, ...FEW_IDENTITIES }, "0.7.0");
+
+  const files = [north("capped"), { ...north(relayed), boundary }];
+  const bridge = await scene.bridge("a", files[0]);
+  await served(shop, "far");
+
+  await shop.eval("service_probe:start_imitations()");
+  for (let reloads = 1; reloads <= (isNightly ? 60 : 15); reloads++) {
+    scene.configure("a", files[reloads % 2]);
+    bridge.signal("SIGHUP");
+    await expect.poll(() => bridge.output.split("configuration reloaded").length).toBeGreaterThan(reloads);
+  }
+
+  const calls = await checkedCalls(scene, shop);
+  expect(calls.map(({ outcome }) => outcome)).toContain("failed");
 });
 
 it(`holds through kills, reloads and full limits, with the seed ${SEED}`, { timeout: 600_000 }, async () => {
@@ -134,16 +178,7 @@ it(`holds through kills, reloads and full limits, with the seed ${SEED}`, { time
   await Promise.all([bridges.a.kill(), bridges.b.kill()]);
   await served(shop, "plain", 0);
 
-  const printed = await shop.eval("service_probe:stop_calls()");
-  const calls = Array.from(printed.matchAll(/\{(\d+),(\w+),(\w+)\}/g), ([, id, name, outcome]) => ({
-    id,
-    name,
-    outcome,
-  }));
-  const ran = scene.ran();
-  expect(calls.filter(({ id, outcome }) => NOT_STARTED.includes(outcome) && ran.has(id))).toEqual([]);
-  expect(calls.filter(({ id, outcome }) => outcome === "ok" && !ran.has(id))).toEqual([]);
-
+  const calls = await checkedCalls(scene, shop);
   const seen = new Set(calls.map(({ name, outcome }) => `${name} ${outcome}`));
   const expected = ["plain ok", "plain denied", "plain failed", "rated limit", "small limit", "far failed"];
   expect(expected.filter((kind) => !seen.has(kind))).toEqual([]);

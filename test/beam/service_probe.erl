@@ -1,7 +1,7 @@
 %% Both ends of the calls in the tests that use service-scene.ts.
 -module(service_probe).
 -export([plain/2, rated/2, small/2, capped/2, far/2]).
--export([start_calls/1, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
+-export([start_calls/1, start_imitations/0, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
 
 %% These differ only in their routes.
 plain(Id, Deed) -> run(Id, Deed).
@@ -38,6 +38,11 @@ start_calls(Seed) ->
         {Function, pick(deeds(Function)), 200}
     end,
     start_callers(Seed, lists:duplicate(8, Next)).
+
+%% Calls that fail at once with the error of a denial, so that some of them fall into any short moment.
+start_imitations() ->
+    Next = fun() -> {far, {raise, error, undef, [{?MODULE, far, [1, 2], []}]}, 200} end,
+    start_callers(1, lists:duplicate(8, Next)).
 
 %% Quick, long and large calls that need the starter's server. The long ones are few, so that a large one is often a node's last.
 start_load(LongestMs) ->
