@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
+import type { Started } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
 import { isNightly } from "../support/nightly.ts";
 import { RandomBytes } from "../support/random-bytes.ts";
@@ -53,6 +54,15 @@ async function reason(shop: Beam, name: string, deed: string): Promise<string> {
   const erlang = await shop.eval(`element(2, isthmus_pool:${call})`);
   expect(await shop.eval(`maps:get(reason, element(2, 'Elixir.Isthmus.Pool':${call}))`)).toBe(erlang);
   return erlang;
+}
+
+/** Reloads the bridge `a` again and again, with two files in turn. */
+async function alternate(scene: ServiceScene, bridge: Started, files: readonly object[]): Promise<void> {
+  for (let reloads = 1; reloads <= (isNightly ? 60 : 15); reloads++) {
+    scene.configure("a", files[reloads % 2]);
+    bridge.signal("SIGHUP");
+    await expect.poll(() => bridge.output.split("configuration reloaded").length).toBeGreaterThan(reloads);
+  }
 }
 
 /** Stops the callers, and checks their outcomes against the journal. */
@@ -125,11 +135,7 @@ it.each([
   await served(shop, "far");
 
   await shop.eval("service_probe:start_imitations()");
-  for (let reloads = 1; reloads <= (isNightly ? 60 : 15); reloads++) {
-    scene.configure("a", files[reloads % 2]);
-    bridge.signal("SIGHUP");
-    await expect.poll(() => bridge.output.split("configuration reloaded").length).toBeGreaterThan(reloads);
-  }
+  await alternate(scene, bridge, files);
 
   const calls = await checkedCalls(scene, shop);
   expect(calls.map(({ outcome }) => outcome)).toContain("failed");

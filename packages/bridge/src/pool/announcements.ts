@@ -6,6 +6,7 @@ import { Atom, atom, type Term, type Tuple, tuple } from "@isthmus/etf";
 import type { BridgedCluster } from "../router/cluster.ts";
 import type { RankedNodes, Served } from "../router/targets/served.ts";
 import { LIST_SCOPE } from "./list-terms.ts";
+import { keyOf } from "./services.ts";
 
 /** The bridges that answer a draining node (see `../router/own/drain-question.ts`). */
 const DRAINS = tuple(LIST_SCOPE, atom("drains"));
@@ -41,6 +42,23 @@ export function announcements(from: BridgedCluster, served: readonly Served[]): 
     ...(functions.length > 0 && functions.every(isStrict) ? [STRICT] : []),
     ...Array.from(literal, (module) => tuple(LIST_SCOPE, LITERAL, module)),
   ];
+}
+
+/**
+ * The announcements that may stay while the list changes from `before` to `next`. Many changes are sent with
+ * pauses in between, so new exceptions first take away `STRICT`, which is a single change.
+ */
+export function stillTrue(before: readonly Term[], next: readonly Term[]): Term[] {
+  const keysBefore = new Set(before.map(keyOf));
+  const nextKeys = new Set(next.map(keyOf));
+  const hasNewException = next.some((group) => isException(group) && !keysBefore.has(keyOf(group)));
+  if (hasNewException) nextKeys.delete(keyOf(STRICT));
+
+  return before.filter((group) => isException(group) || nextKeys.has(keyOf(group)));
+}
+
+function isException(group: Term): boolean {
+  return (group as Tuple).elements[1] === RELAYED;
 }
 
 function isRelaying({ cluster, all }: RankedNodes): boolean {
