@@ -93,7 +93,7 @@ bridges(Marker) ->
 
 %% These bridges are not asked, because they would log the question as a denial.
 -spec old_bridges() -> [node()].
-old_bridges() -> [node(Pid) || Pid <- members(precise) -- members(drains)].
+old_bridges() -> [node(Pid) || Pid <- members(precise)] -- [node(Pid) || Pid <- members(drains)].
 
 -spec members(precise | drains) -> [pid()].
 members(Group) -> pg:get_members(isthmus, {isthmus, Group}).

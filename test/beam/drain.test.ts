@@ -116,3 +116,15 @@ it("with a bridge of 0.7.0, it waits a while and causes no denial", async () => 
   await expect.poll(() => billing.output).toContain("a bridge has not confirmed");
   expect(bridge.output).not.toContain("isthmus_drain");
 });
+
+it("a drain asks a current bridge, instead of waiting as it does for an old one", async () => {
+  const scene = await ServiceScene.start();
+  const [shop, billing] = await Promise.all([scene.node("shop1"), scene.node("billing1")]);
+  await scene.bridge("a", config(scene));
+  await serve(shop, billing);
+  await expect.poll(() => billing.eval("length(pg:get_members(isthmus, {isthmus, drains}))")).toBe("1");
+
+  await billing.eval(`erlang:trace_pattern({isthmus_drain, ask, 1}, true, [call_count]), ${STOP}`);
+  const questions = await billing.eval("element(2, erlang:trace_info({isthmus_drain, ask, 1}, call_count))");
+  expect(Number(questions)).toBeGreaterThan(0);
+});
