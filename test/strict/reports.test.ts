@@ -165,8 +165,10 @@ ${route("Billing.Api.*")}${more}
         `requests = for n <- 1..300, do: :erpc.send_request(${BRIDGE}, Billing.Api, :charge, [n])
         for request <- requests, do: (try do :erpc.receive_response(request) rescue _ -> :ok end)`,
       );
-      const omitted = (await bridge.metric(`isthmus_failure_reports_omitted_total${LABELS}`))!;
-      expect(omitted).toBeGreaterThan(0);
+      // The admin server may still have the metrics from before these calls in its cache.
+      const readOmitted = () => bridge.metric(`isthmus_failure_reports_omitted_total${LABELS}`);
+      await expect.poll(readOmitted, SOON).toBeGreaterThan(0);
+      const omitted = (await readOmitted())!;
       await expect.poll(() => log().match(REPORT)?.length, SOON).toBe(300 - omitted);
     });
 
