@@ -45,8 +45,10 @@ export function announcements(from: BridgedCluster, served: readonly Served[]): 
 }
 
 /**
- * The announcements that may stay while the list changes from `before` to `next`. Many changes are sent with
- * pauses in between, so new exceptions first take away `STRICT`, which is a single change.
+ * The announcements that may stay while the list changes from `before` to `next`.
+ *
+ * A relayed function is an exception to `STRICT`. Announcing many new exceptions takes a while, and callers
+ * must not rely on `STRICT` meanwhile. So we withdraw it first, which takes only one message.
  */
 export function stillTrue(before: readonly Term[], next: readonly Term[]): Term[] {
   const keysBefore = new Set(before.map(keyOf));

@@ -50,7 +50,7 @@ export interface RecentCalls {
   readonly answersInARow?: number;
   /** For a whole service, how many of the latest failures came from the same function. */
   readonly failuresOfOneFunction?: number;
-  /** For a whole service, whether the latest failure came from one of the few functions that failed before it. */
+  /** For a whole service, whether the function that failed last had already failed recently. */
   readonly isRepeatedFailure?: boolean;
 }
 
