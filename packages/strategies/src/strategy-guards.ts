@@ -2,18 +2,26 @@
 
 import { type IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { strategiesError } from "./errors.ts";
-import type { Discovery, Strategy } from "./strategy.ts";
+import type { Discovery, FailedHost, Strategy } from "./strategy.ts";
 
 /** Turns whatever a strategy has reported into a list of names or one of our errors. */
 export function checkedDiscovery(report: unknown): Discovery {
-  const { ok, nodes, error } = (report ?? {}) as Readonly<Record<string, unknown>>;
+  const { ok, nodes, error, failedHosts } = (report ?? {}) as Readonly<Record<string, unknown>>;
   if (ok === false) return { ok, error: discoveryError(error) };
-  if (ok && Array.isArray(nodes) && nodes.every((node) => typeof node === "string"))
-    return report as Discovery;
+  if (ok && Array.isArray(nodes) && nodes.every((node) => typeof node === "string")) {
+    const found = report as Extract<Discovery, { ok: true }>;
+    if (failedHosts === undefined) return found;
+    return { ...found, failedHosts: [failedHosts].flat().filter(isFailedHost) };
+  }
 
   const message =
     "The strategy's report is invalid. Report { ok: true, nodes } with an array of node names, or { ok: false, error }.";
   return { ok: false, error: strategiesError("DISCOVERY_FAILED", message) };
+}
+
+function isFailedHost(entry: unknown): entry is FailedHost {
+  const { host, code, reason } = (entry ?? {}) as Readonly<Record<string, unknown>>;
+  return [host, code, reason].every((field) => typeof field === "string");
 }
 
 function discoveryError(cause: unknown): IsthmusError {

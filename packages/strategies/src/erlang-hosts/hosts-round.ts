@@ -1,6 +1,7 @@
 import type { Logger } from "@isthmus/wire";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import { inParallel } from "../in-parallel.ts";
+import type { FailedHost } from "../strategy.ts";
 
 /** The maximum number of hosts that are queried concurrently. */
 export const PARALLEL_HOSTS = 64;
@@ -13,12 +14,16 @@ export class HostsRound {
   readonly #logger: Logger;
   readonly #ask: AskHost;
   readonly #known = new Map<string, readonly string[]>();
-  /** Error codes of the hosts that did not answer in the last round. */
-  readonly #failing = new Map<string, string>();
+  /** The hosts that did not answer in the last round. */
+  readonly #failing = new Map<string, FailedHost>();
 
   constructor(logger: Logger, ask: AskHost) {
     this.#logger = logger;
     this.#ask = ask;
+  }
+
+  get failedHosts(): FailedHost[] {
+    return [...this.#failing.values()];
   }
 
   /**
@@ -53,8 +58,8 @@ export class HostsRound {
 
   #failed(host: string, cause: unknown): void {
     const { code, message: reason } = asError(cause);
-    const level = this.#failing.get(host) === code ? "debug" : "warn";
-    this.#failing.set(host, code);
+    const level = this.#failing.get(host)?.code === code ? "debug" : "warn";
+    this.#failing.set(host, { host, code, reason });
     const nodes = this.#known.get(host)?.length ?? 0;
     this.#logger[level]({ host, code, reason, nodes }, "host does not answer");
   }

@@ -49,7 +49,9 @@ export const erlangHosts = defineStrategy({
         timeoutMs: hostTimeout * Math.ceil(MAX_HOSTS / PARALLEL_HOSTS) + 15_000,
         async discover(signal) {
           const { path, text } = await readFirst(file === undefined ? hostsFilePaths() : [file]);
-          return { nodes: await hosts.run(parseHostsFile(text, path), signal) };
+          const nodes = await hosts.run(parseHostsFile(text, path), signal);
+          const { failedHosts } = hosts;
+          return { nodes, ...(failedHosts.length > 0 && { failedHosts }) };
         },
       };
     });
