@@ -13,7 +13,21 @@ jobs:
       fail-fast: false
       matrix:
         # the names in scripts/lib/nightly-parts.mjs
-        part: [week, histories, simulator, packages, fuzz, pods, deploy, faults, discovery, boundary, rest]
+        part:
+          [
+            week,
+            histories,
+            simulator,
+            packages,
+            fuzz,
+            pods,
+            deploy,
+            faults,
+            discovery,
+            boundary,
+            rest,
+            portable,
+          ]
     runs-on: ubuntu-latest
     container:
       image: debian:12

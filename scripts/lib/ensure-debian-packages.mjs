@@ -85,6 +85,11 @@ export async function ensureDebianPackages({ all }) {
   const { packages, programs } = all ? allPeers : beam;
   if (!all && (await missingPrograms(programs)).length === 0) return;
   if (!isDebian()) return requirePrograms(programs);
+  await installDebianPackages(packages);
+}
+
+/** @param {string[]} packages those that are already installed are left alone */
+export async function installDebianPackages(packages) {
   const missing = await missingPackages(packages);
   if (missing.length === 0) return;
   const install = ["install", "-y", "--no-install-recommends", ...missing];

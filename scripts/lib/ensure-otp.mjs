@@ -41,7 +41,7 @@ export async function ensureOtp() {
   const folders = {};
   for (const { release, core } of releases) {
     const name = `ISTHMUS_OTP_${release}`;
-    const folder = process.env[name] || (await build(release));
+    const folder = process.env[name] || (await buildOtp(release));
     if (folder !== undefined && (await otpRelease(join(folder, "bin", "erl"))) === release) {
       folders[name] = folder;
     } else if (core || process.env[name]) {
@@ -84,8 +84,8 @@ export function withoutErlangVariables(env) {
   );
 }
 
-async function build(release) {
-  const folder = join(buildFolder(), String(release));
+/** @param {number} release @returns {Promise<string | undefined>} the folder, or undefined if the release is not available */
+export async function buildOtp(release, folder = join(buildFolder(), String(release))) {
   if (!isDebian()) return existsSync(join(folder, ".otp-matrix")) ? folder : undefined;
   // The script ends at once if the cache already has the packages that it wants.
   const script = join(root, "scripts", "otp-matrix.sh");

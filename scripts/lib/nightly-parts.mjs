@@ -17,6 +17,11 @@ export const NIGHTLY_PARTS = {
   rest: /^/,
 };
 
+/** One more part, which has no files of its own. It repeats the run of a pull request. */
+export const PULL_REQUEST_PART = "portable";
+
+export const PART_NAMES = [...Object.keys(NIGHTLY_PARTS), PULL_REQUEST_PART];
+
 /** The part that also installs the packed packages. */
 export const PACKING_PART = "deploy";
 

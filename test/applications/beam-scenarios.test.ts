@@ -5,6 +5,7 @@ import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { isNightly } from "../support/nightly.ts";
 import type { OtpRelease } from "../support/peers.ts";
+import { availableRows } from "../support/peers.ts";
 import { startTwoClusters, until } from "../support/two-clusters.ts";
 import { SCENARIOS } from "./beam-scenarios.ts";
 
@@ -87,7 +88,7 @@ const PAIRS = [
   [25, 29],
 ] as const;
 
-it.each(isNightly ? PAIRS : PAIRS.slice(0, 1))(
+it.each(availableRows(isNightly ? PAIRS : PAIRS.slice(0, 1)))(
   "OTP %i and %i",
   async (otpA, otpB) => {
     const wanted = await inOneCluster(otpA, otpB);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
+import { needsOtp } from "../support/peers.ts";
 import { BRIDGE, Ends, type RealCluster, startCluster } from "../support/two-bridges.ts";
 import { until } from "../support/until.ts";
 
@@ -43,10 +44,11 @@ ${common("north", `sites: { south: { ${secret}, connect: "ws://127.0.0.1:${port}
 });
 afterAll(() => ends.run());
 
-it.each([
-  ["OTP 25", () => shop, "{join, Scope, news, Pids}"],
-  ["OTP 29", () => billing, "{'$gen_cast', {local_data, Scope, 1, #{other => Pids}}}"],
-])("a pg message of %s with millions of members", async (_release, cluster, message) => {
+it.for([
+  [25, () => shop, "{join, Scope, news, Pids}"],
+  [29, () => billing, "{'$gen_cast', {local_data, Scope, 1, #{other => Pids}}}"],
+])("a pg message of OTP %i with millions of members", async ([otp, cluster, message], context) => {
+  needsOtp(context, otp);
   const { beam } = cluster();
   await beam.eval("{ok, Scope} = pg:start(pg), ok");
   const peers =

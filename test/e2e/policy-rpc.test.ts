@@ -1,5 +1,6 @@
 import type { BridgeOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
+import { availableRows } from "../support/peers.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const RULES: BridgeOptions["policy"] = [
@@ -30,11 +31,13 @@ const RULES: BridgeOptions["policy"] = [
   },
 ];
 
-describe.each([
-  [25, 27],
-  [27, 29],
-  [29, 25],
-] as const)("functions of another cluster that the policy lists: OTP %i calls OTP %i", (otpA, otpB) => {
+describe.each(
+  availableRows([
+    [25, 27],
+    [27, 29],
+    [29, 25],
+  ]),
+)("functions of another cluster that the policy lists: OTP %i calls OTP %i", (otpA, otpB) => {
   let clusters: TwoClusters;
   afterEach(() => clusters?.stop());
 

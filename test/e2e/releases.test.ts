@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { availableRows, needsOtp } from "../support/peers.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const ORDERS = `{orders, ${BRIDGE}}`;
@@ -15,11 +16,13 @@ const FUNS = `{ok, funs_of_test, Code} = compile:forms([
 /** One of each kind. */
 const IDENTIFIERS = "P = self(), R = make_ref(), O = hd(erlang:ports()), A = erlang:alias()";
 
-describe.each([
-  [25, 27],
-  [27, 29],
-  [29, 25],
-] as const)("a cluster of OTP %i and one of OTP %i", (otpA, otpB) => {
+describe.each(
+  availableRows([
+    [25, 27],
+    [27, 29],
+    [29, 25],
+  ]),
+)("a cluster of OTP %i and one of OTP %i", (otpA, otpB) => {
   let clusters: TwoClusters;
   afterEach(() => clusters?.stop());
 
@@ -112,7 +115,8 @@ describe("terms that a release cannot decode", () => {
   // OTP 27 crashes; the others read it
   const FUN = `binary_to_term(<<131, 113, 119, 1, "m", 119, 1, "f", 98, 300:32>>)`;
 
-  it("are not sent to it: a call fails, DOWN and EXIT come without them, connections stay", async () => {
+  it("are not sent to it: a call fails, DOWN and EXIT come without them, connections stay", async (context) => {
+    needsOtp(context, 29, 27);
     clusters = await startTwoClusters({ otpA: 29, otpB: 27 });
     const near = (code: string) => clusters.a.eval(code);
     await clusters.b.eval("isthmus_probe:orders(orders)");
@@ -142,7 +146,8 @@ describe("terms that a release cannot decode", () => {
     await until(() => clusters.bridge.status().relations === 0, "no relation is left");
   });
 
-  it("records arrive as tuples where a rule says so", async () => {
+  it("records arrive as tuples where a rule says so", async (context) => {
+    needsOtp(context, 29, 27);
     const rule = { action: "allow", records: true } as const;
     clusters = await startTwoClusters({
       otpA: 29,
@@ -158,7 +163,8 @@ describe("terms that a release cannot decode", () => {
     expect(await clusters.a.eval(`gen_server:call(${ORDERS}, {echo, [${RECORD}]})`)).toBe("[{r,1}]");
   });
 
-  it("are sent to a release that can decode them", async () => {
+  it("are sent to a release that can decode them", async (context) => {
+    needsOtp(context, 29);
     clusters = await startTwoClusters({ otpA: 29, otpB: 29 });
     await clusters.b.eval("isthmus_probe:orders(orders)");
     expect(

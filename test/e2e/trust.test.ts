@@ -3,15 +3,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
+import { availableRows, requireOtp } from "../support/peers.ts";
 import { startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const B1 = "'b1@127.0.0.1'";
 
 /** All that distribution can do, asked of the mirror of b1: what it is between two nodes of one cluster. */
-describe.each([
-  [25, 25],
-  [29, 29],
-] as const)("between clusters that trust each other fully: OTP %i and %i", (otpA, otpB) => {
+describe.each(
+  availableRows([
+    [25, 25],
+    [29, 29],
+  ]),
+)("between clusters that trust each other fully: OTP %i and %i", (otpA, otpB) => {
   let clusters: TwoClusters;
   let b: Beam;
   /** Kills b1 and starts it again. Its applications start when the bridge has answered. */
@@ -67,7 +70,7 @@ describe.each([
     expect(await clusters.a.eval(code)).toBe("boom");
   });
 
-  it.skipIf(otpB < 28)("priority messages come first", async () => {
+  it.skipIf(requireOtp(otpB).release < 28)("priority messages of OTP 28 and newer come first", async () => {
     const code = `S4 = self(), Q4 = spawn(${B1}, fun() -> S4 ! {alias, alias([priority])}, receive go -> ok end, receive A4 -> S4 ! {first, A4} end end),
       receive {alias, L4} -> ok end, [Q4 ! {ordinary, I4} || I4 <- lists:seq(1, 5)], erlang:send(L4, urgent, [priority]), timer:sleep(200), Q4 ! go,
       receive {first, F4} -> F4 after 5000 -> lost end`;

@@ -7,6 +7,7 @@ import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, command } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters } from "../support/group-clusters.ts";
+import { availableRows } from "../support/peers.ts";
 
 const BRIDGE = "'bridge@127.0.0.1'";
 const ORDERS = `{orders, ${BRIDGE}}`;
@@ -57,12 +58,14 @@ const SETUPS = {
   },
 };
 
-describe.each([
-  ["one bridge", 25],
-  ["a pool", 29],
-  ["two sites", 25],
-  ["two sites", 29],
-] as const)("with %s, on OTP %d", (setup, otp) => {
+describe.each(
+  availableRows([
+    ["one bridge", 25],
+    ["a pool", 29],
+    ["two sites", 25],
+    ["two sites", 29],
+  ]),
+)("with %s, on OTP %d", (setup, otp) => {
   it("calls, casts, functions, members and broadcasts cross, and nothing else does", async () => {
     const [shop, billing] = await Promise.all([clusters.beam("shop", otp), clusters.beam("billing", otp)]);
     await billing.eval(

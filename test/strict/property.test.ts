@@ -4,6 +4,7 @@ import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
+import { availableRows } from "../support/peers.ts";
 import { RandomTerms } from "../support/random-terms.ts";
 import {
   atom,
@@ -183,7 +184,7 @@ function attack(peer: RawPeer, random: RandomTerms, known: Known): void {
   peer.send(control, Buffer.from(random.bytes.subarray(0, random.at)));
 }
 
-it.each([25, 29] as const)(
+it.each(availableRows([[25], [29]]))(
   "only the allowed forms arrive on OTP %d, and no unexported process gets a signal",
   async (otp) => {
     const clusters = new Clusters();

@@ -1,4 +1,4 @@
-import { describe, expect, inject, test } from "vitest";
+import { describe, expect, inject, type TestContext, test } from "vitest";
 import { isNightly } from "./nightly.ts";
 import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
 
@@ -13,13 +13,52 @@ export function otpReleases(): readonly Otp[] {
 }
 
 /**
- * Returns the installation of one Erlang/OTP release.
+ * The release that a test gets when it asks for `otp`. Most tests name a release only so that the whole suite
+ * covers all of them. So the one in PATH replaces a missing release, unless {@link peersRequired} is set.
+ */
+export function availableOtp(otp: OtpRelease): OtpRelease {
+  return peersRequired || !("missing" in peerOf(otp)) ? otp : 25;
+}
+
+/**
+ * Returns the installation that {@link availableOtp} chooses.
  * @throws if it is missing, with the reason
  */
 export function requireOtp(otp: OtpRelease = 25): Otp {
-  const peer = peerOf(otp);
+  const peer = peerOf(availableOtp(otp));
   if ("missing" in peer) throw new Error(peer.missing);
   return peer;
+}
+
+/** Skips a test of what only certain releases do, if it would get other ones. */
+export function needsOtp({ skip, task }: TestContext, ...releases: OtpRelease[]): void {
+  const missing = releases.filter((otp) => requireOtp(otp).release !== otp);
+  if (missing.length === 0 || peersRequired) return;
+
+  // Vitest's report for `npm test` has a test's metadata, but not its note.
+  const skipReason = `it needs OTP ${missing.join(" and ")}`;
+  Object.assign(task.meta, { skipReason });
+  skip(skipReason);
+}
+
+/**
+ * Applies {@link availableOtp} to the numbers in a table for `each`. A row that would then only repeat another
+ * is reported as skipped.
+ */
+export function availableRows<const Row extends readonly (OtpRelease | string)[]>(
+  rows: readonly Row[],
+): Row[] {
+  const distinct = new Map<string, Row>();
+  for (const row of rows) {
+    const available = row.map((cell) => (typeof cell === "number" ? availableOtp(cell) : cell));
+    if (distinct.has(available.join())) skipRepetition(`the row ${row.join(", ")}`);
+    else distinct.set(available.join(), available as unknown as Row);
+  }
+  return [...distinct.values()];
+}
+
+export function skipRepetition(title: string): void {
+  test.skip(`${title}: it repeats other tests with a release of OTP that is not installed`, () => {});
 }
 
 /**

@@ -1,12 +1,15 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { availableRows } from "../support/peers.ts";
 import { BRIDGE, Ends, startTwoBridges, type TwoBridges, until } from "../support/two-bridges.ts";
 
 const ORDERS = `{orders, ${BRIDGE}}`;
 
-describe.each([
-  [25, 25],
-  [27, 25],
-] as const)("clusters of two sites, OTP %i and %i", (otpShop, otpBilling) => {
+describe.each(
+  availableRows([
+    [25, 25],
+    [27, 25],
+  ]),
+)("clusters of two sites, OTP %i and %i", (otpShop, otpBilling) => {
   const ends = new Ends();
   let two: TwoBridges;
   beforeAll(async () => {
