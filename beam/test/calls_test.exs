@@ -55,6 +55,68 @@ defmodule Isthmus.CallsTest do
     end
   end
 
+  describe "call!" do
+    setup do
+      list(for name <- [:error, :exit, :throw, :raise], do: {:isthmus, :function, :erlang, name, :*})
+    end
+
+    test "returns any result as it is" do
+      for result <- [false, nil, {:error, :declined}, %KeyError{}],
+          do: assert(Isthmus.Pool.call!(:erlang, :hd, [[result]]) == result)
+    end
+
+    test "raises the function's exception as itself" do
+      assert catch_error(Isthmus.Pool.call!(:erlang, :error, [%KeyError{key: 7}])) == %KeyError{key: 7}
+    end
+
+    test "raises an error that names the function for every other failure" do
+      nested = %Isthmus.Pool.Error{reason: {:not_started, :no_bridge}, message: "Ledger.book/1 has not run"}
+
+      for {function, value, reason} <- [
+            {:error, %RuntimeError{}, {:failed, %RuntimeError{}}},
+            {:error, nested, {:failed, nested}},
+            {:error, %URI{}, {:failed, %URI{}}},
+            {:error, :badarg, {:failed, :badarg}},
+            {:exit, %KeyError{}, {:failed, %KeyError{}}},
+            {:exit, {:exception, %KeyError{}, []}, {:failed, {:exception, %KeyError{}, []}}},
+            {:throw, {:exception, %KeyError{}, []}, {:failed, :nocatch}},
+            {:tl, [], {:not_started, :no_bridge}}
+          ],
+          timeout <- [60_000, :infinity] do
+        error = assert_raise Isthmus.Pool.Error, fn -> Isthmus.Pool.call!(:erlang, function, [value], timeout) end
+        assert error.reason == reason
+        assert String.starts_with?(error.message, ":erlang.#{function}/1 ")
+      end
+    end
+
+    test "shows no argument in an error or its stack" do
+      with_stack = [:error, %KeyError{}, [{Billing.Api, :charge, ["secret"], []}]]
+
+      for {function, args} <- [hd: ["secret"], tl: ["secret"], hd: "secret", raise: with_stack] do
+        try do
+          Isthmus.Pool.call!(:erlang, function, args)
+        rescue
+          error -> refute inspect({error, __STACKTRACE__}) =~ "secret"
+        else
+          result -> flunk("returned #{inspect(result)}")
+        end
+      end
+    end
+
+    test "emits one span for each call" do
+      Isthmus.Pool.call!(:erlang, :hd, [[1]])
+      catch_error(Isthmus.Pool.call!(:erlang, :error, [%KeyError{}]))
+      catch_error(Isthmus.Pool.call!(:erlang, :tl, [[1]]))
+
+      for outcome <- [:ok, :failed, :no_bridge] do
+        assert_received {[:isthmus, :pool, :call, :start], _, _}
+        assert_received {[:isthmus, :pool, :call, :stop], _, %{outcome: ^outcome}}
+      end
+
+      refute_received {[:isthmus | _], _, _}
+    end
+  end
+
   test "an error says whether the function may have run" do
     assert {:error, error} = Isthmus.Pool.try_call(:erlang, :hd, ["secret"])
     assert Exception.message(error) == ":erlang.hd/1 may have run, and failed with :badarg"

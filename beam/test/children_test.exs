@@ -38,13 +38,14 @@ defmodule Isthmus.ChildrenTest do
     assert capture_log(fn -> Enum.reduce(parts, %{level: :error, line: ""}, handle) end) =~ "café closed"
   end
 
+  @tag :cluster
   test "AwaitBridge and Pool let the application start after their timeout" do
     children = [{Isthmus.AwaitBridge, node: :bridge@nowhere, timeout: 60}, {Isthmus.Pool, await: [Orders], timeout: 60}]
     log = capture_log(fn -> assert {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end)
     assert log =~ "bridge@nowhere has not connected" and log =~ "serves [Orders]"
   end
 
-  test "the waiting children return at once on a node without a name" do
+  test "the waiting children return at once on a node without a name, and do not warn" do
     code = """
     children = [
       {Isthmus.AwaitBridge, node: :bridge@nowhere, timeout: :infinity},
@@ -53,11 +54,14 @@ defmodule Isthmus.ChildrenTest do
     ]
 
     Task.await(Task.async(fn -> {:ok, _} = Supervisor.start_link(children, strategy: :one_for_one) end), 60_000)
+    Logger.flush()
     """
 
     # The variable would give the new node this node's name and port.
     env = [{"ELIXIR_ERL_OPTIONS", nil}]
-    assert {_, 0} = System.cmd("elixir", ["-pa", Application.app_dir(:isthmus_beam, "ebin"), "-e", code], env: env)
+    assert {log, 0} = System.cmd("elixir", ["-pa", Application.app_dir(:isthmus_beam, "ebin"), "-e", code], env: env)
+    assert length(Regex.scan(~r/\[info\] Not waiting .* has no name/, log)) == 3
+    refute log =~ "[warning]"
   end
 
   for helper <- [Isthmus.Pool, :isthmus_pool] do

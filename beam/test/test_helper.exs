@@ -1,6 +1,6 @@
 # The tests of workers run the client from this repository, so build it first.
 #
-# Workers that join the cluster need a named node: elixir --name test@127.0.0.1 -S mix test
+# The tests tagged :cluster need a named node: elixir --name test@127.0.0.1 -S mix test
 ExUnit.start(
   capture_log: true,
   timeout: 170_000,
