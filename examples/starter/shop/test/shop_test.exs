@@ -5,7 +5,10 @@ defmodule ShopTest do
     @behaviour Shop.Billing
 
     @impl true
-    def charge(_order), do: {:error, :declined}
+    def limit, do: 1000
+
+    @impl true
+    def charge(_order), do: {:ok, {:error, :declined}}
   end
 
   test "asks for another card when billing declines" do

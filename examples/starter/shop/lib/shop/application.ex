@@ -5,7 +5,7 @@ defmodule Shop.Application do
   @impl true
   def start(_type, _args) do
     children = [
-      {Isthmus.Pool, await: [{:module, Billing.Api}]}
+      {Isthmus.Pool, await: [{:module, Billing.Api}], timeout: 10_000}
       # The children that call billing, such as a Phoenix endpoint, go here.
     ]
 
