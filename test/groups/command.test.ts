@@ -45,7 +45,7 @@ it("boundary: log forwards a struct that strict would deny, and logs what to add
   await isForwarded();
   await shop.eval(`isthmus_pubsub:broadcast(<<"orders:1">>, #{'__struct__' => 'Elixir.Shop.Order'})`);
   await collected().toContain("Elixir.Shop.Order");
-  await expect.poll(() => bridge.output).toMatch(/structs: \[Shop\.Order\].*signal would be denied/);
+  await expect.poll(() => bridge.output).toMatch(/add Shop\.Order to the structs.*signal would be denied/);
 });
 
 it("max_broadcast_bytes limits what waits for a frozen site", async () => {

@@ -103,7 +103,7 @@ describe.each(
     expect(await shop.eval(`{gen_server:call(${ORDERS}, notes), gen_server:call(${ORDERS}, infos)}`)).toBe(
       "{[cast],[]}",
     );
-    expect(bridges[0]!.output).toContain("add to routes[0]: structs: [File.Stream]");
+    expect(bridges[0]!.output).toContain("Send ids and plain values instead of File.Stream");
     // The admin server caches its status for a moment.
     await expect
       .poll(async () => (await bridges[0]!.get("/status")).text)
