@@ -2,7 +2,7 @@
 import { atom, decode, ExportFun, inspectTerm, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";
-import { buildFailure, judgeAnswer } from "../../src/policy/answers.ts";
+import { buildFailure, judgeAnswer, replaceFuns } from "../../src/policy/answers.ts";
 import { MAX_SEARCHED_DEPTH } from "../../src/policy/canonical-term.ts";
 import { copied, termOf } from "./written-terms.ts";
 
@@ -157,4 +157,19 @@ it.each([
 ])("the log names the reason %s of a raised error of try_call", (reason, logged) => {
   const error = `#{'__struct__' => 'Elixir.Isthmus.Pool.Error', '__exception__' => true, reason => ${reason}}`;
   expect(cross(`{ref, error, ${error}, []}`).failure.kind).toBe(`error ${logged} in a nested call`);
+});
+
+it.each([
+  ["#{on_cast => lambda, prepare => [lambda]}", "#{on_cast => nil, prepare => [removed]}"],
+  ["#{lines => [#{on_cast => not_ecto}]}", "#{lines => [#{on_cast => nil}]}"],
+  ["#{on_cast => [lambda]}", "#{on_cast => [removed]}"],
+  ["{on_cast, lambda}", "{on_cast, removed}"],
+])("only a map's on_cast becomes nil in %s", (sent, expected) => {
+  expect(cross(`{ref, return, ${sent}}`).arrives).toBe(shown(`{ref, return, ${expected}}`));
+});
+
+it("an untrusted cluster's on_cast is like any other fun", () => {
+  const body = copied(termOf("#{on_cast => lambda}", TERMS));
+  replaceFuns({ body, untrusted: {}, allowsFuns: () => false });
+  expect(Buffer.from(body.out.take()).toString()).toContain("#Function<removed>");
 });

@@ -2,13 +2,14 @@
  * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you can search for
  * the same text in the log of the node that crashed.
  */
-import { Atom, atom, ExportFun, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { Atom, atom, ExportFun, Fun, inspectTerm, type Term, TermMap, Tuple, tuple } from "@isthmus/etf";
 import { changesetErrors, isChangeset, isJsError, placeholder, textOf } from "./term-shape.ts";
 
 const MAX_LENGTH = 200;
 const EXCEPTION = atom("__exception__");
 const STRUCT = atom("__struct__");
 const MESSAGE = atom("message");
+const ANONYMOUS = atom("-fun-");
 
 /**
  * The exceptions that Elixir shows for Erlang errors. `?` is replaced with the value in the error, or with
@@ -127,7 +128,19 @@ class Printer {
  * empty if the term is not a stack trace.
  */
 function callsIn(stack: Term | undefined): Tuple[] {
-  return Array.isArray(stack) ? stack.filter((call) => call instanceof Tuple && call.size === 4) : [];
+  return Array.isArray(stack)
+    ? stack.map(namedFrame).filter((call): call is Tuple => call instanceof Tuple && call.size === 4)
+    : [];
+}
+
+/**
+ * Gives the frame `{Fun, Arguments, Location}` the usual four elements, and returns any other term unchanged. A stack
+ * trace starts with that frame if the fun's module is missing. Without it, the fun's caller would seem to be undefined.
+ */
+export function namedFrame(frame: Term): Term {
+  if (!(frame instanceof Tuple) || frame.size !== 3) return frame;
+  const [fun, args, location] = frame.elements as readonly [Term, Term, Term];
+  return fun instanceof Fun ? tuple(fun.module, ANONYMOUS, args, location) : frame;
 }
 
 function isException(term: Term): term is TermMap {

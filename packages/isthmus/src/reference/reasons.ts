@@ -17,7 +17,7 @@ export const REASONS = {
   nodedown: NO_NODE,
   undef: {
     meaning:
-      "The function does not exist, no route or rule allows it, or its arguments contain a struct, atom or fun that may not cross. In the last two cases, the bridge logs `signal denied`.",
+      "The function or something that it calls does not exist, no route or rule allows it, or its arguments contain a struct, atom or fun that may not cross. In the last two cases, the bridge logs `signal denied`.",
     advice: "Run `isthmus status`, which tells these cases apart and shows the fix.",
   },
   timeout: {
