@@ -8,6 +8,7 @@ import { type Beam, startBeam } from "../../../../test/support/beam.ts";
 import { startConsul } from "../../../../test/support/consul.ts";
 import { type Epmd, freePort, startEpmd } from "../../../../test/support/epmd.ts";
 import { startNats } from "../../../../test/support/nats.ts";
+import { answerTo, NameServer } from "../../../strategies/test/dns/name-server.ts";
 import { isthmus, start } from "./support/isthmus.ts";
 
 const [ONE, TWO] = ["billing1@127.0.0.1", "billing2@127.0.0.1"];
@@ -47,6 +48,19 @@ function write(name: string, text: string): string {
 const check = (text: string) => isthmus(["check", "--connect", write("checked.yaml", text)], env);
 const routes = (...entries: string[]) =>
   `${CLUSTERS}routes:\n${entries.map((entry) => `  - { from: shop, to: billing, ${entry} }\n`).join("")}`;
+
+it("names an entry that fails in a list of hosts, and still checks the others", async () => {
+  const dns = await NameServer.start((query) => [answerTo(query, { flags: 3 })]);
+  onTestFinished(() => dns.stop());
+  const config = `query: "127.0.0.1,biling.test", node_basename: billing1, servers: ["127.0.0.1:${dns.address.port}"]`;
+
+  const { status, stdout } = await check(
+    CLUSTERS.replace(/hosts: \[.*\]/, `strategy: dns-poll, config: { ${config} }`),
+  );
+  expect(stdout).toContain(`billing: ${ONE}: connected`);
+  expect(stdout).toContain("billing: biling.test: The name biling.test does not exist.");
+  expect(status).toBe(1);
+});
 
 it("finds functions, and names in global and in a Registry", async () => {
   const { status, stdout, stderr } = await check(
