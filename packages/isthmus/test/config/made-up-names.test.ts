@@ -54,13 +54,46 @@ it.each([
 
 it.each([
   ["Outside a pool", { pool: undefined }, {}],
-  ["A cluster with tls", {}, { tls: { ca: "ca.pem", certificate: "own.pem", key: "own.key" } }],
   ["A cluster of clients", {}, { clients: true }],
   ["A cluster with mirrors", { mirrors: [{ from: "billing", to: "shop" }] }, {}],
   ["state_file needs it", { state_file: "state.json" }, {}],
   ["Without it, the bridge opens every connection", {}, { discovery: undefined }],
 ])("says why the key is needed: %s", async (reason, top, shop) => {
   expect(await refusalOf(parse(top, shop))).toContain(`clusters.shop lacks the key node. ${reason}`);
+});
+
+it("makes up the same name with TLS, and still opens no port to the network", async () => {
+  const { clusters } = await parse({}, { tls: { ca: "ca.pem", certificate: "own.pem", key: "own.key" } });
+  expect(ownCluster(clusters, "shop")).toMatchObject({
+    node: await nameOf(),
+    listen: { host: "127.0.0.1" },
+    epmd: false,
+  });
+});
+
+const INSTANCES = { admin: { listen: { port: `\${PORT:-4390}` } } };
+
+it.each([
+  [{}, /Put \$\{PORT:-4390\} before the @, or remove node/],
+  [{ clients: true }, /before the @\.$/],
+])("warns of a name that all instances would share: %j", async (shop, advice) => {
+  const { warnings } = await parse(INSTANCES, { node: "bridge@10.0.0.5", ...shop });
+  expect(warnings).toContainEqual(
+    expect.objectContaining({
+      key: "clusters.shop.node",
+      name: "unusable_node_name",
+      message: expect.stringMatching(advice),
+    }),
+  );
+});
+
+it.each([
+  [INSTANCES, { node: `bridge_\${PORT:-4390}@10.0.0.5` }],
+  [INSTANCES, { node: `bridge@\${POD_IP:-10.0.0.5}` }],
+  [INSTANCES, { node: "bridge@10.0.0.5", accept_warnings: "unusable_node_name" }],
+  [{}, { node: "bridge@10.0.0.5" }],
+])("does not warn of a name that may belong to one bridge: %j %j", async (top, shop) => {
+  expect((await parse(top, shop)).warnings).toEqual([]);
 });
 
 it("accepts a host name with dots beside short names, if the bridge opens every connection", async () => {

@@ -171,8 +171,17 @@ describe("a slip in a cluster", () => {
   };
   const listing = (host: string) =>
     `cookie: shop-cookie-12345, discovery: { hosts: [shop@10.0.0.1, "${host}"] }`;
+  const polling = (query: string) =>
+    `cookie: shop-cookie-12345, discovery: { strategy: dns-poll, config: { query: ${query}, node_basename: shop } }`;
 
   it.each([
+    [listing("shop@10.0.2"), /hosts\[1\] has the host 10.0.2,/],
+    [polling('"10.0.0.13, 10.0.14"'), /query has the host 10.0.14,/],
+    [polling('"10.0.0.13,14"'), /has the host 14,/],
+    [polling("10.0.0.13.10.0.0.14"), /not an IP address/],
+    [polling("10.0.0.13-14"), /not an IP address/],
+    [polling("[10.0.0.13, 10.0.0.256]"), /query\[1\] has the host/],
+    [polling("[{ query: 10.0.0.014, basename: web }]"), /has the host 10.0.0.014,/],
     [listing("worker*@10.0.0.2"), /hosts\[1\] is a pattern/],
     [listing("shop@10.0.0.2:9100"), /hosts\[1\] ends in a port/],
     [listing("shop@[fd00::2]:9100"), /hosts\[1\] ends in a port/],
@@ -180,6 +189,10 @@ describe("a slip in a cluster", () => {
     ["cookie: the-shop-cookie", /cookie looks like the name of a file/],
   ])("gets a warning: %s", async (keys, warning) => {
     expect(await misread(keys)).toMatch(warning);
+  });
+
+  it("is not seen in addresses, or in names with digits", async () => {
+    expect(await misread(polling('"10.0.0.13,fd00::1,10.0.0.14.example,10-0-0-15.pods"'))).toBe("");
   });
 
   it("is not seen in an IPv6 address", async () => {
