@@ -59,3 +59,29 @@ it("check --explain says that it has not seen the arguments", async () => {
   const { output } = await run(text, { explain: "shop -> billing call orders" });
   expect(output).toMatch(/allowed.*not seen the arguments.*isthmus status/s);
 });
+
+const withCanary = (keys: string): string => `boundary: strict
+${RUN}routes:
+  - { from: shop, to: billing, node: a@10.0.0.6, function: [Billing.Api.charge/1, Billing.Api.limit/0], structs: [Shop.Order] }
+  - { from: shop, to: billing, node: b@10.0.0.6, weight: 10, ${keys} }`;
+
+it.each([
+  'function: "Elixir.Billing.Api:charge/1"',
+  "function: [Billing.Api.charge/1, Billing.Api.limit/0]",
+  "function: Billing.Api.charge/1, structs: [Shop.Coupon]",
+])("check notes once that a canary lacks a struct, and passes --strict: %s", async (keys) => {
+  const { status, output } = await run(withCanary(keys), { strict: true });
+  expect(status).toBe(0);
+  expect(output.match(/routes\[1\] does not list Shop.Order under structs/g)).toHaveLength(1);
+});
+
+it.each(["function: Billing.Api.charge/1, structs: [Elixir.Shop.Order]", "function: Billing.Api.charge/2"])(
+  "check has no note for the route: %s",
+  async (keys) => {
+    expect((await run(withCanary(keys))).output).not.toContain("note");
+  },
+);
+
+it("check writes an IPv6 address in a URL with brackets", async () => {
+  expect((await run(`${RUN}admin: { listen: { host: "::" } }`)).output).toContain("http://[::]:4390");
+});
