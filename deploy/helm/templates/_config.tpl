@@ -96,7 +96,11 @@ the root context and the keys. The result is empty if the value is missing, or i
 {{- range $id, $cluster := $clusters }}
 {{- if kindIs "map" $cluster }}
 {{- if and $cluster.node (not (contains "${" (toString $cluster.node))) }}
-{{- fail (printf "All replicas would be named %v. Remove clusters.%s.node, or put ${HOSTNAME} into it." $cluster.node $id) }}
+{{- $advice := printf "Remove clusters.%s.node, or put ${HOSTNAME} into it." $id }}
+{{- if $cluster.clients }}
+{{- $advice = printf "Clients dial that name, so end clusters.%s.node in @${BRIDGE_HOST}, and set that variable from status.podIP in the value env." $id }}
+{{- end }}
+{{- fail (printf "All replicas would be named %v. %s" $cluster.node $advice) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -8,4 +8,12 @@ spec:
     spec:
       serviceAccountName: isthmus
       automountServiceAccountToken: true
-      # Kubernetes spreads pods over zones and hosts, but only if they have no topologySpreadConstraints.
+      # Kubernetes' default spreading is weaker than its preference for an empty machine.
+      # A topologySpreadConstraint would turn off the default spreading over zones.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app.kubernetes.io/name: isthmus } }
