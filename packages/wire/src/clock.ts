@@ -49,7 +49,8 @@ function clockWith(timers: Timers): Clock {
 }
 
 function start({ setTimeout, clearTimeout }: Timers, ms: number, run: () => void, keepAlive: boolean): Timer {
-  const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
+  // After the process was frozen, a time may already have passed, and Node.js warns of a negative delay.
+  const handle = setTimeout(run, Math.min(Math.max(0, ms), MAX_TIMER_MS));
   if (!keepAlive) handle.unref();
   return { cancel: () => clearTimeout(handle) };
 }

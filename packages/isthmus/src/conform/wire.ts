@@ -140,7 +140,7 @@ export function wakeable(end: number, keep: (wake: () => void) => void): Promise
   return new Promise((resolve) => {
     // If our own event loop was blocked, let it deliver pending data before we report a timeout.
     const late = () => setImmediate(resolve);
-    const timer = end === Infinity ? undefined : setTimeout(late, end - Date.now());
+    const timer = end === Infinity ? undefined : setTimeout(late, Math.max(0, end - Date.now()));
     keep(() => {
       clearTimeout(timer);
       resolve();
