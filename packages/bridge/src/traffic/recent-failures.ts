@@ -1,0 +1,208 @@
+// Counts one function's failures of the last five minutes by their cause, and says how serious they are.
+//
+// A successful call does no work here. Instead, each failure notes how many calls had succeeded until then, which gives
+// the share of failures from that moment until now. So no fixed period has to suit every function: a busy function's
+// outage shows within a second, and a quiet function has five minutes to collect its five failures.
+
+/** One call or message that went wrong. */
+export interface Occurrence {
+  readonly kind: "failed" | "abandoned" | "slow" | "denied" | "dropped" | "would deny";
+  /** The calling cluster. */
+  readonly from: string;
+  readonly to?: string | undefined;
+  /** The function or the registered name. */
+  readonly target: string;
+  /** The node that a call went to, or that sent a denied or dropped signal. */
+  readonly node?: string | undefined;
+  readonly operation?: string | undefined;
+  readonly rule?: string | undefined;
+  readonly reason?: string | undefined;
+  /** Where a function has raised. */
+  readonly place?: string | undefined;
+  readonly ms?: number | undefined;
+}
+
+/** The occurrences of one cause. */
+export class Tally {
+  /** Undefined for the causes that had no room. */
+  readonly cause: string | undefined;
+  last: Occurrence;
+  lastAt = Number.NEGATIVE_INFINITY;
+  count = 0;
+  readonly targets = new RecentNames();
+  readonly nodes = new RecentNames();
+  readonly places = new RecentNames();
+
+  constructor(cause: string | undefined, first: Occurrence) {
+    this.cause = cause;
+    this.last = first;
+  }
+}
+
+/** The failures of a few seconds, which expire together. */
+interface Slice {
+  readonly firstAt: number;
+  readonly successesBefore: number;
+  lastAt: number;
+  successesUntilLast: number;
+  readonly counts: Map<Tally, number>;
+}
+
+export const RECENT_MS = 300_000;
+export const MIN_FAILURES = 5;
+const SLICE_MS = 5000;
+/** Callers and failures choose the names and reasons, so their number is bounded. */
+const MAX_TALLIES = 30;
+const MAX_NAMES = 100;
+/** `IsthmusCallsFail` has the same threshold. */
+const FREQUENT_SHARE = 0.05;
+/** An outage ends early once four in five calls have succeeded for this long, if there were enough calls to tell. */
+const RECOVERY_MS = 15_000;
+const RECOVERY_CALLS = 20;
+const MAX_MAIN_CAUSES = 3;
+
+export class RecentFailures {
+  readonly #successes: () => number;
+  readonly #tallies = new Map<string, Tally>();
+  #others: Tally | undefined;
+  /** Oldest first. */
+  readonly #slices: Slice[] = [];
+
+  /** @param successes returns how many calls have succeeded since the bridge started */
+  constructor(successes: () => number) {
+    this.#successes = successes;
+  }
+
+  add(cause: string, occurrence: Occurrence, now: number): void {
+    const slice = this.#sliceAt(now);
+    const key = `${occurrence.operation} ${cause}`;
+    let tally = this.#tallies.get(key);
+    if (tally === undefined) {
+      if (this.#tallies.size >= MAX_TALLIES) this.#makeRoom(occurrence.node);
+      tally = new Tally(cause, occurrence);
+      this.#tallies.set(key, tally);
+    }
+
+    tally.last = occurrence;
+    tally.lastAt = now;
+    tally.count++;
+    tally.targets.add(occurrence.target, now);
+    tally.nodes.add(occurrence.node, now);
+    tally.places.add(occurrence.place, now);
+    increase(slice.counts, tally, 1);
+  }
+
+  /** Forgets what has expired, and returns the rest. */
+  tallies(now: number): Tally[] {
+    while (this.#slices[0] !== undefined && now - this.#slices[0].lastAt >= RECENT_MS)
+      for (const [tally, count] of this.#slices.shift()!.counts) tally.count -= count;
+    this.forget(({ lastAt }) => now - lastAt >= RECENT_MS);
+    return [...this.#tallies.values(), ...(this.#others ? [this.#others] : [])];
+  }
+
+  forget(isObsolete: (tally: Tally) => boolean): void {
+    for (const [key, tally] of this.#tallies) if (isObsolete(tally)) this.#remove(key, tally);
+    if (this.#others === undefined || !isObsolete(this.#others)) return;
+    for (const { counts } of this.#slices) counts.delete(this.#others);
+    this.#others = undefined;
+  }
+
+  /** The calls that have succeeded since the first of the recent failures. */
+  get successes(): number {
+    return this.#successes() - (this.#slices[0]?.successesBefore ?? 0);
+  }
+
+  /** The main causes if, since some recent moment, at least five and at least half of the calls have failed. */
+  causesOfOutage(now: number): Tally[] {
+    const successes = this.#successes();
+    const counts = new Map<Tally, number>();
+    let failures = 0;
+    let causes: Tally[] = [];
+
+    for (const slice of this.#slices.toReversed()) {
+      const isPast = now - slice.lastAt >= RECOVERY_MS;
+      const hasRecovered = successes - slice.successesUntilLast >= Math.max(RECOVERY_CALLS, 4 * failures);
+      if (isPast && (hasRecovered || causes.length > 0)) break;
+
+      for (const [tally, count] of slice.counts) {
+        increase(counts, tally, count);
+        failures += count;
+      }
+      if (failures >= Math.max(MIN_FAILURES, successes - slice.successesBefore)) causes = mainCauses(counts);
+    }
+    return causes;
+  }
+
+  /** Whether a cause has failed more than the usual few calls since some recent moment. */
+  isFrequent(tally: Tally): boolean {
+    const successes = this.#successes();
+    let failures = 0;
+    return this.#slices.toReversed().some(({ counts, successesBefore }) => {
+      failures += counts.get(tally) ?? 0;
+      return failures >= Math.max(MIN_FAILURES, FREQUENT_SHARE * (failures + successes - successesBefore));
+    });
+  }
+
+  #sliceAt(now: number): Slice {
+    const successes = this.#successes();
+    const latest = { lastAt: now, successesUntilLast: successes };
+    const open = this.#slices.at(-1);
+    if (open !== undefined && now - open.firstAt < SLICE_MS) return Object.assign(open, latest);
+
+    this.tallies(now);
+    const slice = { firstAt: now, successesBefore: successes, ...latest, counts: new Map() };
+    this.#slices.push(slice);
+    return slice;
+  }
+
+  /** Moves the rarest cause to the others. In a tie, a node that makes up names displaces its own. */
+  #makeRoom(node: string | undefined): void {
+    const weight = ({ count, last }: Tally): number => (last.node === node ? count - 0.5 : count);
+    const [key, rarest] = [...this.#tallies].reduce((a, b) => (weight(b[1]) < weight(a[1]) ? b : a));
+
+    // A denied call is counted by its request, and not again by its monitor.
+    if (rarest.last.operation !== "monitor") this.#addToOthers(rarest);
+    this.#remove(key, rarest);
+  }
+
+  #addToOthers(rarest: Tally): void {
+    this.#others ??= new Tally(undefined, rarest.last);
+    this.#others.count += rarest.count;
+    this.#others.lastAt = Math.max(this.#others.lastAt, rarest.lastAt);
+    for (const { counts } of this.#slices)
+      if (counts.has(rarest)) increase(counts, this.#others, counts.get(rarest)!);
+  }
+
+  #remove(key: string, tally: Tally): void {
+    this.#tallies.delete(key);
+    for (const { counts } of this.#slices) counts.delete(tally);
+  }
+}
+
+/** Leaves out the usual few failures, which go on during an outage. */
+function mainCauses(counts: ReadonlyMap<Tally, number>): Tally[] {
+  const ranked = [...counts].filter(([{ cause }]) => cause !== undefined).sort((a, b) => b[1] - a[1]);
+  return ranked
+    .filter(([, count]) => 3 * count > ranked[0]![1])
+    .slice(0, MAX_MAIN_CAUSES)
+    .map(([tally]) => tally);
+}
+
+function increase(counts: Map<Tally, number>, tally: Tally, by: number): void {
+  counts.set(tally, (counts.get(tally) ?? 0) + by);
+}
+
+/** The names that were seen in the last five minutes, in the order of their first appearance. */
+class RecentNames {
+  readonly #seenAt = new Map<string, number>();
+
+  add(name: string | undefined, now: number): void {
+    if (name === undefined) return;
+    this.#seenAt.set(name, now);
+    if (this.#seenAt.size > MAX_NAMES) this.#seenAt.delete(this.#seenAt.keys().next().value!);
+  }
+
+  list(now: number): string[] {
+    return [...this.#seenAt].filter(([, at]) => now - at < RECENT_MS).map(([name]) => name);
+  }
+}
