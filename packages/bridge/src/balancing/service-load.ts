@@ -10,6 +10,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
+import { LongPolls } from "./long-polls.ts";
 import { type CallBatch, NodeLoad } from "./node-load.ts";
 
 /** The nodes are compared at most this often, so that a call does not pay for it. */
@@ -27,6 +28,7 @@ type Results = Pick<NodeLoad, "results" | "errors">;
 /** The load and health of the nodes of one service. It survives a reload. */
 export class ServiceLoad {
   readonly nodes = new Map<Atom, NodeLoad>();
+  readonly longPolls = new LongPolls();
   failures = 0;
   readonly #clock: Clock;
   #calls = 0;
@@ -38,7 +40,7 @@ export class ServiceLoad {
   }
 
   /** Counts a call. When it ends, pass the result to {@link NodeLoad.ended}. */
-  started(connection: Pick<Connection, "peer" | "closeReason">): CallBatch {
+  started(connection: Pick<Connection, "peer" | "closeReason">, mfa: string): CallBatch {
     let load = this.nodes.get(connection.peer);
     if (load === undefined || load.connection.closeReason !== undefined) {
       load = new NodeLoad(connection, this);
@@ -46,7 +48,7 @@ export class ServiceLoad {
     }
 
     load.lastCall = ++this.#calls;
-    return load.started(this.#reviewedAt);
+    return load.started(this.#reviewedAt, mfa);
   }
 
   isThrottled(node: Atom, mfa: string): boolean {

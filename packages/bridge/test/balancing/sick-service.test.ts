@@ -185,6 +185,51 @@ describe("over many calls", { tags: ["long"] }, () => {
     expect((await service.run(5))[1]).toBeGreaterThan(0.28);
   });
 
+  it("a reload keeps the load, so a stuck node gets no new calls", async () => {
+    await using service = await startService(routesOf(100));
+    service.work[1] = hangs;
+    for (let i = 0; i < 30; i++) void service.call(i);
+    await expect.poll(service.started).toEqual([10, 10, 10]);
+    await service.pass(250);
+
+    await service.clusters.bridge.reload({ routes: routesOf(100).toReversed() });
+    expect((await service.run(2))[1]).toBe(0);
+  });
+
+  it("a function that hangs on one node avoids it, although the other functions even out the load", async () => {
+    await using service = await startService(routesOf(2));
+    let hanging = 0;
+    service.work.fill(service.takes(2000));
+    service.work[1] = (i) => {
+      if (i !== 0) return service.takes(2000)();
+      hanging++;
+      return hangs();
+    };
+
+    for (let i = 0; i < 60; i++) {
+      void service.call(0, { timeoutMs: 600_000 });
+      await service.run(0.5, { choose: () => 1 });
+    }
+    expect(hanging).toBeLessThan(6);
+  });
+
+  it("a function and its service never eject most nodes together", async () => {
+    await using service = await startService(routesOf(100, { ejectFailing: true }));
+    service.work[0] = (i) => (i === 0 ? raises() : OK);
+    service.work[1] = (i) => (i === 0 ? OK : raises());
+    service.work[2] = () => OK;
+    for (let i = 0; i < 30; i++) await service.call(0);
+    await service.run(15, { choose: () => 1 + Math.floor(99 * service.random()) });
+
+    const ejected = service.clusters.bridge
+      .status()
+      .targets.map(({ nodes }) => nodes.map((one) => one.ejected));
+    expect(ejected.slice(0, 2)).toEqual([
+      [true, false, false],
+      [false, true, false],
+    ]);
+  });
+
   it("a partner's failures do not steer another cluster's calls", async () => {
     await using service = await startService([...routesOf(100), ...routesOf(100, { from: "partner" })]);
     service.work[1] = raises;
@@ -203,4 +248,11 @@ describe("over many calls", { tags: ["long"] }, () => {
     await service.restart(1);
     for (const got of await service.run(3, { choose: () => 1 })) expect(got).toBeCloseTo(1 / 3, 1);
   });
+});
+
+it("the nodes are ranked once for all functions of a service", async () => {
+  await using service = await startService(routesOf(3));
+  const served = service.clusters.bridge.router("shop").routes.served();
+  expect(served).toHaveLength(3);
+  expect(new Set(served.map(({ nodes }) => nodes)).size).toBe(1);
 });
