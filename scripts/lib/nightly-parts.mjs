@@ -4,7 +4,7 @@
  * @type {Readonly<Record<string, RegExp>>}
  */
 export const NIGHTLY_PARTS = {
-  week: /^packages\/bridge\/test\/simulator\/growth\./,
+  week: /^(packages\/bridge\/test\/simulator\/growth|test\/uptime\/departed)\./,
   histories: /^packages\/bridge\/test\/simulator\/(simulator|determinism)\./,
   simulator: /^packages\/bridge\/test\/simulator\//,
   packages: /^(packages|test\/documentation)\//,
@@ -12,7 +12,7 @@ export const NIGHTLY_PARTS = {
   pods: /^test\/deploy\/pods\./,
   deploy: /^test\/(deploy|releases|runtimes)\//,
   faults: /^test\/(faults|fairness|pool|trunk)\//,
-  discovery: /^test\/(discovery|formation|applications)\//,
+  discovery: /^test\/(discovery|formation|applications|uptime)\//,
   boundary: /^test\/(attacks|interop|strict)\//,
   rest: /^/,
 };

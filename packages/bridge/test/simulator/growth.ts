@@ -1,18 +1,20 @@
-// Runs one kind of configuration for a long simulated time, and measures how much the heap grows. The nodes stay connected, and a few
-// calls cross every ten minutes. Anything that a timer or a call leaves behind adds up.
+// Runs one kind of configuration for a long simulated time, and measures how much the heap grows. Every ten minutes, one node
+// is replaced and a few calls cross. Anything that a timer, a call or a departed node leaves behind adds up.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeHeapSnapshot } from "node:v8";
 import { demandRecovery } from "./recovery.ts";
 import { runFor } from "./time.ts";
-import { Topology } from "./topology.ts";
+import { CLUSTERS, Topology } from "./topology.ts";
 import { World } from "./world.ts";
 
 const ROUND_MS = 600_000;
 const PLAIN = {
   size: 1,
   maxRelations: undefined,
+  // The nodes of two days would fill this.
+  maxIdentities: 256,
   hasSites: false,
   isTrusted: false,
   groupMode: "members",
@@ -56,6 +58,22 @@ function sizesByKind(): Map<string, number> {
   return sizes;
 }
 
+/** Always the same node is replaced, so that the other connections grow old. */
+async function replaceNode(world: World): Promise<void> {
+  const { workers, history } = world;
+  const old = world.beams.get(world.topology.nodes.shop[0]);
+  old.halt();
+  world.otp.delete(old);
+  workers.splice(0, workers.length, ...workers.filter(({ process }) => process.node !== old));
+  await runFor(1000);
+  world.startNode(old.name);
+  await runFor(10_000);
+
+  for (const { bridge, label } of world.replicas)
+    if (CLUSTERS.some((id) => bridge.router(id).map.size > PLAIN.maxIdentities / 2))
+      history.violate("recovery", `${label} keeps the nodes that have left`);
+}
+
 /** Says how much the heap has grown in `hours`, after as many rounds again to warm up, or six at most. */
 export async function measureGrowth(world: World, hours: number): Promise<string> {
   const { history, workers } = world;
@@ -65,6 +83,7 @@ export async function measureGrowth(world: World, hours: number): Promise<string
   const servers = workers.length;
   const heapAfter = async (rounds: number): Promise<Map<string, number>> => {
     for (let i = 0; i < rounds && history.violations.length === 0; i++) {
+      await replaceNode(world);
       await demandRecovery(world);
       await runFor(ROUND_MS);
       // The simulator's own records must not count.
