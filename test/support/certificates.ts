@@ -17,7 +17,7 @@ export class Certificates {
   #serial = 1;
 
   /** Creates a self-signed CA. */
-  authority(name: string): Certificate {
+  authority(name: string, days = 2): Certificate {
     const files = this.#files(name);
     this.#openssl([
       "req",
@@ -34,11 +34,18 @@ export class Certificates {
       "-subj",
       `/CN=${name}`,
       "-days",
-      "2",
+      String(days),
       "-addext",
       "keyUsage=critical,keyCertSign,cRLSign",
     ]);
     return read(files);
+  }
+
+  /** The same CA with another validity period. With -1 days, it has expired. */
+  renew({ certFile, keyFile }: Certificate, days: number): Certificate {
+    const renewed = `${certFile}.${days}`;
+    this.#openssl(["x509", "-in", certFile, "-signkey", keyFile, "-days", String(days), "-out", renewed]);
+    return read({ certFile: renewed, keyFile });
   }
 
   /** A certificate for the given `subjectAltName`, such as `DNS:localhost,IP:127.0.0.1`. */

@@ -46,31 +46,3 @@ function isCertificate(block: string): boolean {
     return false;
   }
 }
-
-/** When a certificate is valid. */
-export interface Validity {
-  readonly from: Date;
-  readonly to: Date;
-}
-
-/** Returns the validity period of each certificate in `pem`, starting with the leaf certificate. */
-export function validitiesIn(pem: Pem): Validity[] {
-  const blocks = [...Buffer.from(pem).toString("latin1").matchAll(BLOCK)];
-  return blocks
-    .filter(([, label]) => LABELS.certificate.test(label!))
-    .map(([block]) => {
-      const { validFrom, validTo } = new X509Certificate(block);
-      return { from: new Date(validFrom), to: new Date(validTo) };
-    });
-}
-
-/** Returns why a certificate is not valid at the time `now`, such as "expired on 2026-12-24", or undefined if it is valid. */
-export function dateProblem({ from, to }: Validity, now: number): string | undefined {
-  if (now > to.getTime()) return `expired on ${dayOf(to)}`;
-  return now < from.getTime() ? `is not valid before ${dayOf(from)}` : undefined;
-}
-
-/** Formats a date as `2026-12-24`. */
-export function dayOf(date: Date): string {
-  return date.toISOString().slice(0, 10);
-}

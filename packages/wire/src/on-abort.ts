@@ -31,3 +31,25 @@ function listenTo(signal: AbortSignal): Waiting {
   waiting.set(signal, { callbacks, listener });
   return { callbacks, listener };
 }
+
+/**
+ * Runs `work` with a signal that is aborted when one of `signals` is. Use this instead of `AbortSignal.any` in a loop.
+ * On Node.js 20, each result of that function leaves a record in its sources, and stays in memory while it has a listener.
+ */
+export async function withAnySignal<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const combined = new AbortController();
+  const removals = signals.map((signal) => {
+    const abort = (): void => combined.abort(signal?.reason);
+    if (signal?.aborted) abort();
+    return onAbort(signal, abort);
+  });
+
+  try {
+    return await work(combined.signal);
+  } finally {
+    for (const remove of removals) remove();
+  }
+}

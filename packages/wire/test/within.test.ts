@@ -4,6 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, it, onTestFinished } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { withAnySignal } from "../src/on-abort.ts";
 import { TIMED_OUT, unlessAborted, within } from "../src/within.ts";
 
 const never = () => new Promise(() => undefined);
@@ -54,4 +55,16 @@ it("reads an answer that arrived while the program was busy", async () => {
   port2.postMessage("answer");
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
   expect(await waiting).not.toBe(TIMED_OUT);
+});
+
+it("a combined signal follows its sources while the work runs, and leaves nothing on them", async () => {
+  const [lasting, other] = [new AbortController(), new AbortController()];
+  const signals = [lasting.signal, undefined, other.signal];
+  const wait = () => withAnySignal(signals, (both) => unlessAborted(both, new Promise(() => {})));
+
+  const waiting = wait();
+  other.abort("late");
+  await expect(waiting).rejects.toBe("late");
+  await expect(wait()).rejects.toBe("late");
+  expect(getEventListeners(lasting.signal, "abort")).toEqual([]);
 });

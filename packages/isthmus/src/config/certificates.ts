@@ -1,6 +1,7 @@
-import { dateProblem, dayOf, type Validity } from "@isthmus/dist-handshake/internal";
+import type { OptionPath } from "@isthmus/wire";
+import { dateProblem, dayOf, decidingAuthority, type Validity } from "@isthmus/wire/internal";
 
-/** A certificate that the bridge presents to others, and when it is valid. */
+/** A certificate that the bridge presents to others or a CA that it depends on, and when it is valid. */
 export interface OwnCertificate extends Validity {
   /** The configuration key that names the certificate, such as `clusters.shop.tls.certificate`. */
   readonly key: string;
@@ -32,4 +33,39 @@ export function expiryWarning(certificate: Validity, effect: string): string | u
   const left = to.getTime() - Date.now();
   const isSoon = left < SOON_MS && left < (to.getTime() - from.getTime()) / 5;
   return isSoon ? `expires on ${dayOf(to)}. After that, ${effect}. Renew it.` : undefined;
+}
+
+/** A certificate file, and the key that names it. */
+export interface PemFile {
+  readonly path: OptionPath;
+  readonly pem: Buffer;
+}
+
+/** For each `ca` key, finds the CA whose expiry will end the bridge's connections. */
+export function watchedAuthorities(
+  authorities: readonly PemFile[],
+  certificates: readonly PemFile[],
+): (PemFile & Validity)[] {
+  const sections = new Map<string, PemFile[]>();
+  for (const file of authorities.filter(({ path }) => path.includes("ca"))) {
+    const section = sectionOf(file, "ca");
+    sections.set(section, [...(sections.get(section) ?? []), file]);
+  }
+
+  return Array.from(sections, ([section, files]) => {
+    // `tls.dial` and `tls.accept` inherit the keys of `tls`.
+    const own = certificates.filter((file) => {
+      const other = sectionOf(file, "certificate");
+      return other.startsWith(section) || section.startsWith(other);
+    });
+    const { file, from, to } = decidingAuthority(
+      files.map(({ pem }) => pem),
+      own.map(({ pem }) => pem).join("\n"),
+    )!;
+    return { ...files[file]!, from, to };
+  });
+}
+
+function sectionOf({ path }: PemFile, key: string): string {
+  return `${path.slice(0, path.lastIndexOf(key)).join("\n")}\n`;
 }

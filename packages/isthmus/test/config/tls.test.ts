@@ -86,7 +86,10 @@ describe("the dates of a certificate", () => {
 
   it("are known, and cause a warning when it has expired or soon will", async () => {
     const { certificates } = await parse(`{ ${ALL} }`);
-    expect(certificates.map(({ key }) => key)).toEqual(["clusters.shop.tls.certificate"]);
+    expect(certificates.map(({ key }) => key)).toEqual([
+      "clusters.shop.tls.certificate",
+      "clusters.shop.tls.ca",
+    ]);
     const { from, to } = certificates[0]!;
     const dayOf = (date: Date): string => date.toISOString().slice(0, 10);
     expect(await warningsOf(`{ ${ALL} }`)).toEqual([]);
@@ -119,6 +122,7 @@ describe("the dates of a certificate", () => {
     try {
       expect(await warningsOf(chain)).toEqual([
         `clusters.shop.tls.certificate has a CA in its chain that expired on ${day}, so peers refuse the bridge. Renew it.`,
+        `clusters.shop.tls.ca has the CA of the bridge's certificate, which expired on ${day}, so peers refuse the bridge. Renew it.`,
       ]);
       expect(await warningsOf("{ certificate: node.pem, key: node.key, ca: [short.pem, ca.pem] }")).toEqual([
         `clusters.shop.tls.ca[0] expired on ${day}, so the bridge refuses the peers that this CA has signed. Renew it.`,
