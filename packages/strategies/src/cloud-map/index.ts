@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/cloud-map */
 import * as v from "valibot";
 import { AWS_OPTIONS, type AwsCall, awsApi } from "../aws/json-api.ts";
 import { CLOUD_MAP } from "../aws/services.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/custom */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid, strategiesError } from "../errors.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/ecs */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/erlang-hosts */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { REGISTERED_OPTIONS, registeredNodes } from "../local-epmd/registered-nodes.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/gossip */
 import { isIP, isIPv6 } from "node:net";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";

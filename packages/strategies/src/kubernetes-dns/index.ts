@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/kubernetes-dns */
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, domainName, recordTypes } from "../dns/strategy.ts";
 import { BASENAME, basenames } from "../node-names.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/kubernetes-dnssrv */
 import { isDomainName } from "@isthmus/epmd-client/internal";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";

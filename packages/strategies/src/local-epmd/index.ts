@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/local-epmd */
 import { parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";

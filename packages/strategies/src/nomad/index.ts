@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/nomad */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { notFrom } from "../http/pages.ts";

@@ -1,3 +1,4 @@
+/** @module @isthmus/strategies/rancher */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
