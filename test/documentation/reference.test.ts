@@ -48,7 +48,7 @@ function errors(): string {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
     if (title !== undefined) groups.get(title)!.push(code);
-    else if (facts.every(({ advice }) => /^Nothing[^,]*$/.test(advice))) harmless.push(code);
+    else if (facts.every(({ advice }) => advice === "No action is needed.")) harmless.push(code);
     else
       entries.push(
         `\`${code}\`: ${facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ")}`,

@@ -304,8 +304,9 @@ export class Connections {
 
   #connected(node: string, failures: number, durationMs: number | undefined): void {
     const topologies = this.#topologies(node);
-    const level = failures > 0 ? "info" : "debug";
-    this.#options.logger[level]({ topologies, node, failures }, "connection established");
+    const { logger } = this.#options;
+    if (failures > 0) logger.info({ topologies, node, failures }, "connection established");
+    else logger.debug({ topologies, node, failures }, "connection established");
     if (durationMs !== undefined) publish("connectOk", () => ({ node, topologies, durationMs }));
     this.#notify(node, (owner) => owner.connected(node));
   }
