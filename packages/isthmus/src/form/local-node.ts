@@ -1,5 +1,6 @@
 import type { HiddenNode } from "@isthmus/core";
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
+import { withAnySignal } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import { BeamCalls, type BeamFacts } from "./beam-calls.ts";
 
@@ -87,7 +88,7 @@ export class LocalNode {
    * the remote call
    */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
-    await this.calls.connect(peer, this.#within(signal));
+    await withAnySignal([signal, this.#within()], (both) => this.calls.connect(peer, both));
     await this.refresh();
   }
 
@@ -229,11 +230,11 @@ export class LocalNode {
     for (const [node, up] of changed) for (const listener of [...this.#listeners]) listener(node, up);
   }
 
-  /** Returns a signal that is aborted when `signal` is, or when the connection is lost. */
-  #within(signal?: AbortSignal): AbortSignal {
+  /** Returns a signal that is aborted when the connection is lost. */
+  #within(): AbortSignal {
     const session = this.#session?.signal;
     if (session === undefined) throw this.#down();
-    return signal === undefined ? session : AbortSignal.any([signal, session]);
+    return session;
   }
 
   #down(): IsthmusError {

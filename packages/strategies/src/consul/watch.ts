@@ -1,3 +1,4 @@
+import { withAnySignal } from "@isthmus/wire/internal";
 import { strategiesError } from "../errors.ts";
 import { type PollAnswer, type Polling, startPolling } from "../polling-strategy.ts";
 import type { StrategyContext } from "../strategy.ts";
@@ -33,7 +34,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   const wait = async (from: string, signal: AbortSignal): Promise<LookupAnswer> => {
     const { signal: hurried } = hurry;
     try {
-      return await ask(from, AbortSignal.any([signal, hurried]));
+      return await withAnySignal([signal, hurried], (both) => ask(from, both));
     } catch (error) {
       if (!hurried.aborted || signal.aborted) throw error;
       return ask(undefined, signal);

@@ -1,6 +1,7 @@
 import { Resolver } from "node:dns";
 import { isDomainName, readSearchList, searchNames } from "@isthmus/epmd-client/internal";
 import type { IsthmusError } from "@isthmus/wire";
+import { withAnySignal } from "@isthmus/wire/internal";
 import type { Answer } from "dns-packet";
 import { strategiesError } from "../errors.ts";
 import { canonicalAddress } from "../node-names.ts";
@@ -102,9 +103,10 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
     for (const server of servers) {
       signal.throwIfAborted();
       const late = AbortSignal.timeout(timeoutMs);
-      const limit = AbortSignal.any([signal, late]);
       try {
-        const reply = await askServer(parseServerAddress(server)!, { name, type }, limit, timeoutMs / 4);
+        const reply = await withAnySignal([signal, late], (limit) =>
+          askServer(parseServerAddress(server)!, { name, type }, limit, timeoutMs / 4),
+        );
         const { answers = [], flag_tc: isTruncated } = reply;
         const rcode = isReferral(reply) ? "REFERRAL" : reply.rcode;
         if (rcode === "NXDOMAIN") return { outcome: "nxdomain", hosts: [] };
