@@ -4,8 +4,13 @@ import {
   atom,
   type Client,
   type ErrorCode,
+  type KeywordOf,
+  keyword,
   ok,
+  type Sent,
+  type StringKeysOf,
   serve,
+  stringKeys,
   type TupleOf,
   tuple,
   type WorkerRequest,
@@ -51,6 +56,54 @@ export async function typed(shop: Client<Shop>): Promise<void> {
 export async function untyped(shop: Client): Promise<void> {
   expectTypeOf(await shop.call("Any.Module", "any", [1, "two"])).toBeAny();
   expectTypeOf(await shop.server("any").call("any", 1, { two: 2 })).toBeAny();
+}
+
+type Filter = Sent<"atom keys", { limit?: number }>;
+interface Search {
+  Search: {
+    filter(filter: Filter): number;
+    nested(query: Sent<"atom keys", { filter: Filter }>): number;
+    many(filters: Filter[]): number;
+    required(order: Sent<"atom keys", { id: number }>): number;
+    params(params: ReadonlyMap<string, number>): number;
+    both(params: ReadonlyMap<string, number>, filter: Filter): number;
+    options(options: KeywordOf<{ limit: number }>): number;
+  };
+}
+
+/** Uses of `stringKeys` and `keyword` that have to compile. This code is never run. */
+export async function marked<Any, Row extends { id: number }, Body extends object>(
+  shop: Client<Search>,
+  [any, row, body]: [Any, Row, Body],
+  options: { limit?: number },
+): Promise<void> {
+  [stringKeys(any)].push(any);
+  [stringKeys(row)].push(row);
+  [stringKeys(body)].push(body);
+  [stringKeys([any])].push([any]);
+  [stringKeys({ any })].push({ any });
+  [stringKeys({})].push({ a: 1 });
+  [any].push(stringKeys(any));
+  expectTypeOf(stringKeys(row).id).toExtend<number>();
+
+  const declared = <Data>(data: Data): StringKeysOf<Data> => stringKeys(data);
+  const identity: typeof stringKeys = (data) => data;
+  await shop.call("Search", "params", [declared({ a: 1 })]);
+  await shop.call("Search", "params", [identity({})]);
+
+  await shop.call("Search", "filter", [stringKeys({})]);
+  await shop.call("Search", "nested", [{ filter: stringKeys({}) }]);
+  await shop.call("Search", "many", [stringKeys([])]);
+  await shop.call("Search", "many", [stringKeys([{}])]);
+  await shop.call("Search", "many", [[stringKeys({})]]);
+  await shop.call("Search", "both", [stringKeys({ a: 1 }), {}]);
+  await shop.call("Search", "params", [stringKeys(body as object)]);
+  // @ts-expect-error the spec wants an atom as the key
+  await shop.call("Search", "filter", [stringKeys({ limit: 1 })]);
+  // @ts-expect-error a key is missing
+  await shop.call("Search", "required", [stringKeys({})]);
+
+  await shop.call("Search", "options", [keyword(options)]);
 }
 
 it("functions and messages have the types of their interfaces", () => {

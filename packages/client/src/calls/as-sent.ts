@@ -2,7 +2,7 @@
 // is sent as a Map, though, and these types let a call compare that Map with the spec.
 
 import type { KeywordOf, TupleOf, Unconverted } from "../values/make.ts";
-import type { Made, MadeBy } from "../values/marks.ts";
+import type { IsMadeEmpty, Made, MadeBy } from "../values/marks.ts";
 
 /** Recursive types would otherwise exceed the compiler's limit. */
 export type MaxDepth = 8;
@@ -17,7 +17,9 @@ type AsSent<Value, Path extends unknown[] = []> = Path["length"] extends MaxDept
   : Value extends object
     ? MadeBy<Value> extends "string keys"
       ? Value & AsMaps<Value>
-      : ContainerAsSent<Value, [...Path, 0]>
+      : IsMadeEmpty<Value> extends true
+        ? Value & ReadonlyMap<string, never>
+        : ContainerAsSent<Value, [...Path, 0]>
     : Value;
 
 type ContainerAsSent<Value, Path extends unknown[]> =

@@ -34,6 +34,20 @@ interface ProbedMade<Kind> extends MadeMember<Kind>, Probe {}
 /** Which helper has made a value: `tuple`, `struct`, `string keys` or `none`. */
 export type MadeBy<Value> = Value & Probe extends ProbedMade<infer Kind> ? OrNone<Kind> : "none";
 
+/**
+ * The mark of `stringKeys({})`, which is the same map whichever kind of keys a spec wants. It has no member, because
+ * TypeScript would otherwise refuse it for a type whose keys are all optional.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: only `any` lets every object be assigned to this type
+export type MadeEmpty = Record<PropertyKey, any>;
+
+/** Only `any` makes the intersection with 1 include 0. */
+export type IsMadeEmpty<Value> = symbol extends keyof Value
+  ? 0 extends 1 & Value[keyof Value]
+    ? true
+    : false
+  : false;
+
 /** The mark that `Sent` adds to an argument type. */
 export interface SentMark<How> extends SentMember<How> {}
 export declare namespace SentMark {

@@ -69,6 +69,8 @@ params = { a: 2 };
 export const withoutSize: { a: number; size?: string } = params;
 export const optional = (form?: Form): Form | undefined => stringKeys(form);
 const marked = stringKeys(body);
+export const nothing = stringKeys({});
+export const wraps = <Data,>(data: Data) => [stringKeys(data)].concat([data]);
 export const marks = <Data,>(data: Data): Data => stringKeys(data);
 export const copies = <Data extends object>(data: Data): Data => like(data, { ...data });
 export let reassigned = tuple(...saved.sort);
@@ -176,7 +178,7 @@ export const TABLE: readonly Row[] = [
   },
   {
     spec: "%{String.t() => String.t()}",
-    right: ["stringKeys(body)", "stringKeys(new Form())", 'stringKeys({ size: "L" })'],
+    right: ["stringKeys({})", "stringKeys(body)", "stringKeys(new Form())", 'stringKeys({ size: "L" })'],
     wrong: ["body", '{ a: "b" }', "stringKeys({ a: 1 })"],
   },
   {
@@ -200,6 +202,11 @@ export const TABLE: readonly Row[] = [
     spec: "%{headers: %{String.t() => String.t()}, filter: filter}",
     right: ["{ headers: marked, filter: saved.filter }"],
     wrong: [`{ headers: marked, filter: ${NOT_OPEN} }`],
+  },
+  {
+    spec: "%{optional(:limit) => integer}",
+    right: ["{}", "stringKeys({})"],
+    wrong: ["stringKeys({ limit: 1 })"],
   },
   { spec: "attrs", right: ["{ a: 1 }", "stringKeys(body)"], wrong: ['"a"'] },
   { spec: "anything", right: ["{ a: { b: 1 } }", "stringKeys(body)"], wrong: ["1"] },
@@ -303,7 +310,13 @@ export const TABLE: readonly Row[] = [
   },
   {
     spec: "[option]",
-    right: ["[]", "keyword({})", 'keyword({ limit: 1, order: atom("asc") })', '[tuple(atom("limit"), 1)]'],
+    right: [
+      "[]",
+      "keyword({})",
+      "keyword({} as { limit?: number })",
+      'keyword({ limit: 1, order: atom("asc") })',
+      '[tuple(atom("limit"), 1)]',
+    ],
     wrong: ["{ limit: 1 }", "keyword({ limt: 1 })", 'keyword({ order: "asc" })', 'keyword({ limit: "1" })'],
   },
   { spec: "keyword", right: ["keyword({ a: 1 })", "keyword(new Form())"], wrong: ["{ a: 1 }", '[["a", 1]]'] },
