@@ -238,14 +238,16 @@ export async function compare(source, subjects, rows, isRatio = options.checkout
       lines.push([name === figures[0] ? `**${title}**: ${name}` : name, ...values.map(spread)]);
     }
   }
-  const peaks = subjects.map(({ pids }) => pids && peakMib(pids));
+  const peaks = subjects.map(({ pids }) => pids && memoryMib(pids));
   if (isRatio) peaks.push(peaks[1] / peaks[0]);
   lines.push(["peak memory, MiB", ...peaks.map((peak) => (peak ? digits(peak) : "–"))]);
   return table(["", ...subjects.map(({ title }) => title), ...(isRatio ? ["second / first"] : [])], lines);
 }
 
-function peakMib(pids) {
-  const kib = (pid) => Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "latin1"))[1]);
+/** The resident memory of these processes: by default their peak, and with `VmRSS` the current value. */
+export function memoryMib(pids, field = "VmHWM") {
+  const kib = (pid) =>
+    Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, "latin1"))[1]);
   return pids.reduce((sum, pid) => sum + kib(pid), 0) / 1024;
 }
 
