@@ -150,7 +150,7 @@ describe("isthmus check", () => {
 
   it("accepts the README's file, and explains which line would allow a plain message", async () => {
     expect(await check(readme, "--strict")).toMatch(/^0 .*boundary: strict/);
-    expect(await check(readme, "--explain", "shop -> billing call Billing.Api.charge/2")).toMatch(
+    expect(await check(readme, "--explain", "shop -> billing call Billing.Api.charge/1")).toMatch(
       /^0 .*allowed/,
     );
 
