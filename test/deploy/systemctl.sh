@@ -19,11 +19,13 @@ start() {
 }
 
 stop() {
-  kill "$(cat "$state.pid")"
+  flock --nonblock "$state.lock" true || kill "$(cat "$state.pid")"
   flock --timeout "$(setting TimeoutStopSec)" "$state.lock" true
 }
 
 cd /
+[[ $* != "enable --now epmd.socket" ]] || exec epmd -daemon
+
 for unit in "$@"; do
   [[ $unit == isthmus@* ]] || continue
   instance=${unit#*@}
@@ -31,6 +33,7 @@ for unit in "$@"; do
 
   case "$*" in
     "enable --now "*) start ;;
+    "stop "*) stop ;;
     "restart "*) stop; start ;;
     "reload "*) MAINPID=$(cat "$state.pid") sh -c "$(setting ExecReload)" ;;
     *) echo "This stand-in cannot run: systemctl $*" >&2; exit 1 ;;

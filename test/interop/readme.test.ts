@@ -66,7 +66,6 @@ async function run(line: string, expected: string): Promise<void> {
 
 it.each([
   ["README.md", "Use Elixir and Node.js together"],
-  ["docs/guides/tls.md", "Try TLS"],
   ["packages/client/README.md", "Call a GenServer"],
 ])("%s: %s", async (page, title) => {
   const section = readFileSync(`${root}${page}`, "utf8").split(`\n## ${title}\n`)[1]!.split("\n## ")[0]!;

@@ -1,6 +1,7 @@
 // Finds the YAML in the manual, and completes each fragment to a file that `isthmus check` can load.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { ADDITION, STARTER, withAddition } from "./guides.ts";
 import { pagesIn, root } from "./pages.ts";
 
 export interface Example {
@@ -36,6 +37,7 @@ function complete(text: string, place: string): Example[] {
   const has = (key: string): boolean => new RegExp(`^${key}:`, "m").test(text);
   const isForKubernetes = has("apiVersion") || has("env") || has("replicas");
   if (isForKubernetes) return [];
+  if (text.startsWith(ADDITION)) return [{ place, kind: "run", text: withAddition(STARTER, text) }];
   if (has("strategy"))
     return [{ place, kind: "form", text: `${NODE}topologies:\n  x:\n${text.replace(/^/gm, "    ")}` }];
   if (has("topologies")) return [{ place, kind: "form", text: has("node") ? text : NODE + text }];
@@ -49,7 +51,11 @@ export const examples: Example[] = pagesIn("").flatMap((page) => {
   );
 });
 
-const FIXED_VALUES: Record<string, string> = { INSTANCE: "4391", RELEASE_NODE: "app@10.0.0.5" };
+const FIXED_VALUES: Record<string, string> = {
+  INSTANCE: "4391",
+  BRIDGE_HOST: "10.0.0.15",
+  RELEASE_NODE: "app@10.0.0.5",
+};
 
 /** A value for every environment variable that the examples use, except those that have defaults. */
 export const env: Record<string, string> = Object.fromEntries(

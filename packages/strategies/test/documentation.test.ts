@@ -54,6 +54,6 @@ it("its example for an inventory finds name, address and port", async () => {
   expect(report).toEqual({
     ok: true,
     nodes: ["shop@db1"],
-    endpoints: { "shop@db1": { host: "10.0.0.5", port: 9100 } },
+    endpoints: { "shop@db1": { host: "10.0.0.5", port: 4380 } },
   });
 });

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
+import { ADDITION, STARTER, withAddition } from "../../../../test/support/guides.ts";
 import { parseConfig } from "../../src/config/config.ts";
 
 const root = new URL("../../../../", import.meta.url);
@@ -18,6 +19,7 @@ const env = {
   INSTANCE: "9101",
   HOSTNAME: "one",
   BRIDGE: "one",
+  BRIDGE_HOST: "10.0.0.15",
   SHOP_HOSTS: "10.0.0.11",
   BILLING_HOSTS: "10.0.0.13",
   SHOP_EPMD_PORT: "4369",
@@ -28,7 +30,9 @@ const env = {
 function configurationsIn(path: string): string[] {
   const text = read(path);
   const texts = path.endsWith(".md")
-    ? [...text.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, block]) => block!)
+    ? [...text.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, block]) =>
+        block!.startsWith(ADDITION) ? withAddition(STARTER, block!) : block!,
+      )
     : [
         text,
         ...parseAllDocuments(text).flatMap((one) =>
