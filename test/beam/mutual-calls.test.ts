@@ -1,9 +1,8 @@
 import { expect, it } from "vitest";
 import { elixir } from "../support/elixir-beam.ts";
-import { blockWith } from "../support/path-pages.ts";
 import { ServiceScene } from "./service-scene.ts";
 
-/** Billing with the manual's children. Its endpoint starts only if it can call the shop. */
+/** Billing with the order of children that release 0.8.0 prescribed. Its endpoint starts only if it can call the shop. */
 const BILLING = `
 defmodule Billing.Api, do: def(hello, do: :hello)
 
@@ -16,11 +15,16 @@ defmodule BillingWeb.Endpoint do
   def start, do: with({:ok, :hello} <- Isthmus.Pool.try_call(Shop.Api, :hello, [], 60_000), do: :ignore)
 end
 
-${blockWith("export-an-api", "Shop.Api")}
+children = [
+  {Billing.Payments, limit: 100_000},
+  {Isthmus.Drain, ready: Billing.Ready},
+  {Isthmus.Pool, await: [{:module, Shop.Api}]},
+  BillingWeb.Endpoint
+]
 elem(Supervisor.start_link(children, strategy: :one_for_one), 0)`;
 const SHOP = BILLING.replace(/Billing|Shop/g, (name) => (name === "Shop" ? "Billing" : "Shop"));
 
-it("two applications that call each other start together, with the manual's order of children", async () => {
+it("two applications that call each other start together, with the drain before the await", async () => {
   const scene = await ServiceScene.start();
   const [shop, billing] = await Promise.all(
     ["shop1", "billing1"].map((name) => scene.node(name, { hasElixir: true })),

@@ -67,11 +67,18 @@ calls(Next, Done) ->
     after 10 ->
         Id = erlang:unique_integer([positive]),
         {Function, Deed, Timeout} = Next(),
-        Helper = pick([isthmus_pool, 'Elixir.Isthmus.Pool']),
+        Helper = pick([fun isthmus_pool:try_call/4, fun 'Elixir.Isthmus.Pool':try_call/4, fun rescued_call/4]),
 
         %% A process keeps its bridge, so only new ones reach a bridge that has restarted.
-        {_, Monitor} = spawn_monitor(fun() -> exit(outcome(Helper:try_call(?MODULE, Function, [Id, Deed], Timeout))) end),
+        {_, Monitor} = spawn_monitor(fun() -> exit(outcome(Helper(?MODULE, Function, [Id, Deed], Timeout))) end),
         receive {'DOWN', Monitor, _, _, Outcome} when is_atom(Outcome) -> calls(Next, [{Id, Function, Outcome} | Done]) end
+    end.
+
+rescued_call(Module, Function, Args, Timeout) ->
+    try
+        {ok, 'Elixir.Isthmus.Pool':'call!'(Module, Function, Args, Timeout)}
+    catch
+        error:#{'__struct__' := 'Elixir.Isthmus.Pool.Error'} = Error -> {error, Error}
     end.
 
 outcome({ok, _}) -> ok;

@@ -90,7 +90,7 @@ it("the path quotes the example's code unchanged", () => {
   const unindented = (text: string): string => text.replace(/^ +/gm, "");
   const quotes = [...PATH_PAGES.flatMap((page) => blocksOf(page, "elixir")), blockWith("deploy", "vm.args")];
 
-  // The example calls in one direction only. test/beam/mutual-calls.test.ts runs this block.
+  // The example calls in one direction only. test/beam/rollouts.test.ts runs this block.
   const mutual = blockWith("export-an-api", "Shop.Api");
 
   for (const quote of quotes.filter((block) => block !== mutual)) {
