@@ -62,10 +62,13 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     [`{alertname="${name}",severity="${severity}",${label}="us"}`]: 1,
   });
   const panel = (title: string, target = 0): string =>
-    panels.find((one) => one.title === title).targets[target].expr.replaceAll("$instance", ".*");
+    panels
+      .find((one) => one.title === title)
+      .targets[target].expr.replaceAll("$instance", ".*")
+      .replaceAll("$__rate_interval", "5m");
   const perPool = (title: string, target = 0) => `sum by (${label}) (${panel(title, target)})`;
   const each = (eu: number, us: number) => ({ [`{${label}="eu"}`]: eu, [`{${label}="us"}`]: us });
-  const UNSERVED = panel(panels[0].title);
+  const UNSERVED = panel("Routes that no bridge serves");
 
   it("raise no alert while one bridge of each serves the route", () => {
     check([{}, { [ROUTE]: "0x30" }], {
@@ -84,6 +87,37 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     });
     check([{ 'isthmus_build_info{version="1"}': "1x5 stale" }], {
       [FIRING]: alert("IsthmusMissing", "critical"),
+    });
+  });
+
+  it("leave out a bridge's warning about a function only where the pool's alert fires", () => {
+    const nodes = 'isthmus_route_nodes{from="shop",to="billing",name="orders",kind="function",state="up"}';
+    const serving = (values: string) => ({ [ROUTE]: values, [nodes]: values });
+    const ever = FIRING.replace(/ALERTS.*}/, "last_over_time($&[20m])");
+    const unserved = alert("IsthmusRouteUnserved", "critical");
+    const warning = alert("IsthmusFunctionWithoutNode", "warning");
+
+    check([serving("0x30"), serving("0x30")], { [ever]: unserved });
+    check([serving("0x30"), {}], { [FIRING]: warning });
+    check([serving("0x30"), serving("0 1 ".repeat(15).trim())], { [FIRING]: warning });
+    check([{ ...serving("0x30"), [nodes.replace("orders", "other")]: "0x30" }], {
+      [FIRING]: { ...unserved, ...warning },
+    });
+    // The second bridge is scraped later.
+    check([serving("1x5 0x25"), serving("1x6 0x24")], { [ever]: unserved });
+  });
+
+  it("open the dashboard with the share of successful calls, and the denials", () => {
+    const calls = (metric: string) => `isthmus_${metric}{from="shop",to="billing",name="orders"}`;
+    const counters = {
+      [calls("call_duration_seconds_count")]: "0+420x30",
+      [calls("call_failures_total")]: "0+120x30",
+      [calls("calls_abandoned_total")]: "0+60x30",
+      'isthmus_denied_total{cluster="shop",name="orders",reason="denied"}': "0+180x30",
+    };
+    check([counters], {
+      [perPool(panels[0].title)]: { [`{${label}="us"}`]: 0.75 },
+      [perPool(panels[1].title)]: each(0, 3),
     });
   });
 
