@@ -35,6 +35,7 @@ describe("the CLI", () => {
     ]) {
       expect(stdout).toContain(word);
     }
+    expect(stdout.split("\n").filter((line) => line.length > 80)).toEqual([]);
     expect((await isthmus(["help", "run"])).stdout).toContain("--log-level");
     expect((await isthmus(["run", "--help"])).stdout).toContain("--log-format");
   });
