@@ -1,20 +1,16 @@
 // The console in a real browser.
 import { atom, tuple } from "@isthmus/etf";
-import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startLiveBridge } from "./live-bridge.ts";
-
-const PHONE = { width: 375, height: 812 };
+import { firstScreen, LAPTOP, launchBrowser, PHONE, violations } from "./screens.ts";
 
 let browser: Browser;
 let live: Awaited<ReturnType<typeof startLiveBridge>>;
 
 beforeAll(async () => {
   live = await startLiveBridge();
-  browser = await chromium.launch({
-    executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
-    args: ["--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-sync"],
-  });
+  browser = await launchBrowser();
 });
 afterAll(async () => {
   await browser?.close();
@@ -42,16 +38,17 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   clusters.node("stock1").send({ ...refunds, name: "audit" }, 1);
   await expect(clusters.node("shop2").call(refunds, 1)).rejects.toThrow();
   const { page, complaints } = await open({ viewport: { width: 1120, height: 1400 } });
-  const orders = page.locator("#traffic tr", { hasText: "orders" });
-  const rate = async () => Number(await orders.locator("[data-label='messages/s']").textContent());
+  const orders = page.locator("#traffic tr.route", { hasText: "orders" });
+  const rate = async () => Number(await orders.locator("[data-label='calls/s']").textContent());
   await expect.poll(rate).toBeGreaterThan(10);
   await expect.poll(() => orders.locator("[data-label=median]").textContent()).toMatch(/ ms$/);
+  await orders.click();
+  await page.locator("#traffic tr", { hasText: "Billing.Invoices.create/2" }).click();
   const nodes = page.locator("#traffic tr.node", { hasText: "billing2@billing" });
   await expect
     .poll(() => nodes.allTextContents())
     .toEqual(Array(2).fill(expect.stringMatching(/in flight.*mean /)));
-  await page.locator("#traffic tr", { hasText: "Billing.Invoices.create/2" }).waitFor();
-  const denied = page.locator("#refusals article", { hasText: "refunds" });
+  const denied = page.locator("#problems article", { hasText: "refunds" });
   expect(await denied.locator("pre").textContent()).toContain("name: refunds");
   await expect
     .poll(() => page.locator(".rate").allTextContents())
@@ -62,7 +59,11 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
     .toBeGreaterThan(8);
 
   await denied.getByRole("button").click();
-  expect(await denied.getByRole("button").textContent()).toBe("Copied");
+  await expect(clusters.node("shop2").call(refunds, 1)).rejects.toThrow();
+  await denied.getByText("2 times").waitFor();
+  expect(await page.locator(":focus").textContent()).toBe("Copied");
+  expect(await nodes.count()).toBe(2);
+  expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);
   await page.context().close();
 });
@@ -77,10 +78,12 @@ it("names the server whose caller stopped waiting, and its node", async () => {
   const archive = { name: "archive", node: clusters.bridgeNode };
   await expect(clusters.node("shop1").call(archive, 1, { timeoutMs: 500 })).rejects.toThrow();
 
-  const card = page.locator("#calls article", { hasText: "archive" });
+  const card = page.locator("#problems article", { hasText: "archive" });
+  await page.getByText("1 abandoned call").click();
   await card.waitFor();
   expect(await card.textContent()).toMatch(/on billing1@billing.*the caller stopped waiting after/);
   expect(complaints).toEqual([]);
+  await clusters.bridge.reload({ routes: clusters.bridge.status().routes.slice(0, -1) });
   server.exit(atom("normal"));
   await page.context().close();
 });
@@ -101,16 +104,44 @@ it("shows hostile names as text, on a telephone without scrolling sideways", asy
   ];
   for (const name of names) evil.send({ name, node }, 1);
   evil.send({ name: "shell", node }, tuple(atom("system"), tuple(evil.pid, 1), atom("suspend")));
-  const cards = page.locator("#refusals article");
+  const cards = page.locator("#problems article");
   await expect
     .poll(() => cards.locator("h3").allTextContents())
     .toEqual(
-      expect.arrayContaining([names[0], `:"${names[1]}"`, names[2], "orders\\u202e\\u0000\\u001b[2J"]),
+      expect.arrayContaining(
+        [names[0], `:"${names[1]}"`, names[2].slice(0, 160), "orders\\u202e\\u0000\\u001b[2J"].map(
+          (name) => `denied: info to ${name}`,
+        ),
+      ),
     );
   expect(await page.locator("main img, main script").count()).toBe(0);
   expect(await page.title()).toBe("Isthmus");
   expect(await cards.filter({ hasText: "shell" }).locator("pre").count()).toBe(0);
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(PHONE.width);
+  expect(complaints).toEqual([]);
+  await page.context().close();
+});
+
+it("shows the outage of one function in a thousand, and finds it", async () => {
+  const { clusters } = live;
+  const route = { from: "shop", to: "billing", nodes: ["billing*"], position: 9 };
+  const functions = Array.from({ length: 1000 }, (_, at) => ({ ...route, function: `Billing.Api.f${at}/0` }));
+  await clusters.bridge.reload({ routes: [...clusters.bridge.status().routes, ...functions] });
+  const { page, complaints } = await open({ viewport: LAPTOP });
+
+  const { erpc } = clusters.node("shop1").processes;
+  for (let calls = 0; calls < 5; calls++)
+    await expect(erpc.call(clusters.bridgeNode, "Elixir.Billing.Api", "f777", [])).rejects.toThrow();
+  await expect
+    .poll(() => firstScreen(page))
+    .toMatch(/Outage.*Billing.Api.f777.0.*raised an error.*1000 functions/s);
+  expect(await page.locator("#map .bad").count()).toBe(1);
+
+  await page.getByRole("button", { name: "1000 functions" }).press("Enter");
+  expect(await page.locator("tr.function").count()).toBe(1000);
+  await page.getByRole("searchbox").fill("Elixir.Billing.Api:f777/0");
+  expect(await page.locator("tr.function th").allTextContents()).toEqual(["Billing.Api.f777/0outage"]);
+  expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);
   await page.context().close();
 });

@@ -90,7 +90,7 @@ describe("a running bridge", () => {
     const top = start([command, "top", "--url", bridge.url]);
     expect(await top.ended, top.output).toBe(0);
     expect(top.output).toMatch(/shop -> billing orders +[\d.]+ /);
-    expect(top.output).toContain("denied  shop1@127.0.0.1 call secrets (1)");
+    expect(top.output).toContain("denied: call to secrets from shop1@127.0.0.1, once");
     const shown = start([command, "status", "--url", bridge.url]);
     expect(await shown.ended, shown.output).toBe(0);
     expect(shown.output).toMatch(/running for .*, ready\n/);
@@ -121,7 +121,7 @@ describe("a running bridge", () => {
     await expect.poll(() => bridge.metric(`isthmus_call_failures_total${orders}`)).toBe(1);
     const down = start([command, "status", "--url", bridge.url]);
     expect(await down.ended).toBe(0);
-    expect(down.output).toContain("billing: is connected to no node");
+    expect(down.output).toContain("The bridge is connected to no node of billing.");
 
     billing = await startBilling();
     await billing.eval("isthmus_probe:orders(orders)");

@@ -1,13 +1,14 @@
 import { readFileSync } from "node:fs";
 
+const SCRIPTS = ["console", "details", "dom", "map", "problems", "rates", "routes", "services"];
+
 /** The console's files, by URL path. They are in the `console` folder, next to `src` and `dist`. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
-  "/causes.js": ["causes.js", "text/javascript; charset=utf-8"],
   "/console.css": ["console.css", "text/css; charset=utf-8"],
-  "/console.js": ["console.js", "text/javascript; charset=utf-8"],
-  "/map.js": ["map.js", "text/javascript; charset=utf-8"],
-  "/rates.js": ["rates.js", "text/javascript; charset=utf-8"],
+  ...Object.fromEntries(
+    SCRIPTS.map((name) => [`/${name}.js`, [`${name}.js`, "text/javascript; charset=utf-8"]]),
+  ),
   "/icon.svg": ["icon.svg", "image/svg+xml"],
 };
 

@@ -1,15 +1,14 @@
 import { counted } from "../../console/rates.js";
-import type { Readiness } from "../admin/readiness.ts";
-import type { DaemonStatus } from "../admin/status.ts";
+import { listProblems, type Report } from "../admin/overview.ts";
 import { printable } from "../log.ts";
 import { describeProblems } from "./describe-problems.ts";
 
-type Answered = DaemonStatus & { readonly url: string; readonly readiness: Readiness };
+type Answered = Report & { readonly url: string };
 
 /** The state of one bridge, or why it could not be read. */
 export type BridgeAnswer = Answered | { readonly url: string; readonly error: string };
 
-const HEADER = ["bridge", "state", "version", "configuration", "pool", "nodes", "seats"];
+const HEADER = ["bridge", "state", "version", "configuration", "pool", "nodes", "forwards groups"];
 /** What all bridges of a pool should have in common. A bridge of an older version may not report all of it. */
 const SHARED = {
   versions: ({ version }: Answered) => version,
@@ -20,11 +19,17 @@ const SHARED = {
 /** The text of `isthmus status` for several bridges. The state comes from other processes, so it is escaped. */
 export function describeBridges(answers: readonly BridgeAnswer[]): string {
   const answered = answers.filter((one) => "readiness" in one);
-  // Only groups need seats.
-  const columns = answered.some(({ bridge }) => bridge?.groups.length)
-    ? HEADER.length
-    : HEADER.indexOf("seats");
-  const rows = [HEADER, ...answers.map(rowOf)].map((row) => row.slice(0, columns).map(printable));
+  // The nodes of many clusters make every row wrap, so they are listed once if all bridges agree.
+  const [nodes = "", ...otherNodes] = new Set(answered.map(nodesOf));
+  const sharesNodes =
+    otherNodes.length === 0 && answered.some(({ bridge }) => bridge && bridge.clusters.length > 2);
+  const hasGroups = answered.some(({ bridge }) => bridge?.groups.length);
+  const isShown = HEADER.map((head) =>
+    head === "nodes" ? !sharesNodes : head !== "forwards groups" || hasGroups,
+  );
+  const rows = [HEADER, ...answers.map(rowOf)].map((row) =>
+    row.filter((_, at) => isShown[at]).map(printable),
+  );
   const widths = HEADER.map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)));
   const table = rows.map((row) =>
     row
@@ -39,12 +44,15 @@ export function describeBridges(answers: readonly BridgeAnswer[]): string {
     );
     return values.length > 1 ? [`The ${what} differ: ${counts.join(", ")}.`] : [];
   });
-  const notes = answers.flatMap(notesOf);
-  const problems = answered.flatMap(({ url, bridge }) => describeProblems(bridge, `${url}: `));
+  const errors = answers.flatMap((one) => ("error" in one ? one.error : []));
+  const facts = [
+    ...(sharesNodes ? [`Each bridge has these nodes: ${nodes}.`] : []),
+    ...differences,
+    ...describeBoundaries(answered),
+  ];
   return [
-    [...notes, ...problems].map(printable),
-    table,
-    [...differences, ...describeBoundaries(answered)].map(printable),
+    [...errors, ...describeProblems(listProblems(answered))].map(printable),
+    [...table, ...facts.map(printable)],
   ]
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join("\n"))
@@ -71,16 +79,11 @@ function rowOf(answer: BridgeAnswer): string[] {
     SHARED.versions(answer),
     SHARED.configurations(answer),
     pool === undefined ? "none" : `${pool.name}, sees ${pool.size}`,
-    (bridge?.clusters ?? []).map(({ id, connected }) => `${id} ${connected.length}`).join(", "),
-    String(pool?.clusters.reduce((sum, { seats }) => sum + seats, 0) ?? ""),
+    nodesOf(answer),
+    pool?.clusters.every(({ seats }) => seats === 0) ? "no" : "yes",
   ];
 }
 
-function notesOf(answer: BridgeAnswer): string[] {
-  if (!("readiness" in answer)) return [answer.error];
-  const { url, readiness, problems = [] } = answer;
-  const reasons = readiness.reasons.map(({ cluster, reason }) =>
-    cluster === undefined ? reason : `${cluster}: ${reason}`,
-  );
-  return [...reasons, ...problems.flatMap((text) => text.split("\n"))].map((text) => `${url}: ${text}`);
+function nodesOf({ bridge }: Answered): string {
+  return (bridge?.clusters ?? []).map(({ id, connected }) => `${id} ${connected.length}`).join(", ");
 }

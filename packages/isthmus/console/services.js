@@ -1,0 +1,148 @@
+// The table of services. Each route has one row, which opens to show its nodes and functions.
+
+/** @import { Figures, Route, RouteNode } from "./routes.js" */
+/** @import { Child } from "./dom.js" */
+import { h, shape } from "./dom.js";
+import { counted, duration, percent, readable, short, size } from "./rates.js";
+
+/** `IsthmusCallsFail` has the same threshold. */
+const POOR_SUCCESS = 0.95;
+
+/**
+ * @param {readonly Route[]} routes
+ * @param {ReadonlyMap<string, boolean>} opened the routes that the user has opened or closed
+ * @param {string} filter
+ */
+export function serviceRows(routes, opened, filter) {
+  // The log spells a function as Erlang does.
+  const words = readable(filter.trim()).toLowerCase().split(/\s+/).filter(Boolean);
+  return routes.flatMap((route) => {
+    const found = route.functions.filter(({ name }) =>
+      words.every((word) => `${route.from} ${route.to} ${name}`.toLowerCase().includes(word)),
+    );
+    if (found.length === 0) return [];
+
+    const isList = route.functions.length > 1;
+    const isOpen = opened.get(route.key) ?? (isList && words.length > 0);
+    if (!isOpen) return [routeRow(route, false)];
+    return [
+      routeRow(route, true),
+      ...(found.length < route.functions.length ? [] : route.nodes.map((node) => nodeRow(route, node))),
+      ...found.map((one) => functionRow(route, one)),
+    ];
+  });
+}
+
+/**
+ * @param {Route} route
+ * @param {boolean} isOpen
+ */
+function routeRow({ key, id, from, to, name, isDown, figures, functions, nodes, history }, isOpen) {
+  const about = [`${from} → ${to}`, ...(functions.length > 1 ? [counted(functions.length, "function")] : [])];
+  const button = h(
+    "button",
+    { type: "button", "aria-expanded": isOpen, title: id ?? "" },
+    h("b", "", name),
+    isDown && h("span", "tag outage", "outage"),
+    h("small", "", about.join(" · ")),
+  );
+  return h(
+    "tr",
+    { class: "route", "data-key": key },
+    h("th", { scope: "row" }, button),
+    cell("calls/s", sparkline(history), h("span", "figure", short(figures.calls))),
+    successCell(figures, isDown, true),
+    ...latencyCells(figures),
+    cell("nodes", id === undefined ? "–" : health(nodes, isDown)),
+  );
+}
+
+/**
+ * @param {Route} route
+ * @param {Route["functions"][number]} one
+ */
+function functionRow({ key }, { name, isDown, figures }) {
+  return h(
+    "tr",
+    { class: "function", "data-key": `${key} ${name}` },
+    h("th", { scope: "row" }, name, isDown && h("span", "tag outage", "outage")),
+    cell("calls/s", short(figures.calls)),
+    successCell(figures, isDown),
+    ...latencyCells(figures),
+    h("td", "quiet", figures.bytes ? `${size(figures.bytes)}/s` : ""),
+  );
+}
+
+/**
+ * @param {Route} route
+ * @param {RouteNode} node
+ */
+function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
+  return h(
+    "tr",
+    { class: "node", "data-key": `${key} ${name}` },
+    h(
+      "th",
+      { scope: "row" },
+      h("span", `light ${state === "up" ? "up" : "slow"}`, name),
+      " ",
+      h("small", "", `${inFlight} in flight`),
+    ),
+    cell("calls/s", short(figures.calls)),
+    successCell(figures, false),
+    h("td", { colspan: 2, class: "mean" }, mean === undefined ? "–" : `mean ${duration(mean)}`),
+    h("td", state === "up" ? "quiet" : "slow", state),
+  );
+}
+
+/** @type {(label: string, ...children: Child[]) => HTMLElement} */
+const cell = (label, ...children) => h("td", { "data-label": label }, ...children);
+
+/** @param {Figures} figures */
+const latencyCells = ({ median, slowest }) => [
+  cell("median", duration(median)),
+  cell("95 %", duration(slowest)),
+];
+
+/**
+ * @param {Figures} figures
+ * @param {boolean} isDown
+ */
+function successCell({ success }, isDown, hasBar = false) {
+  const state =
+    success === undefined || success === 1 ? "" : isDown ? "bad" : success < POOR_SUCCESS ? "slow" : "";
+  const element = h("td", { class: state, "data-label": "success" }, percent(success));
+  if (hasBar && success !== undefined) {
+    const part = h("span", "");
+    part.style.width = `${100 * success}%`;
+    element.append(h("span", "share", part));
+  }
+  return element;
+}
+
+/**
+ * @param {readonly RouteNode[]} nodes
+ * @param {boolean} isDown
+ */
+function health(nodes, isDown) {
+  const up = nodes.filter(({ state }) => state === "up").length;
+  if (up === 0) return h("span", `light ${isDown ? "bad" : "away"}`, "none up");
+  return up < nodes.length
+    ? h("span", "light slow", `${up} of ${nodes.length}`)
+    : h("span", "light up", `${up} up`);
+}
+
+/** @param {readonly number[]} values */
+function sparkline(values) {
+  const top = Math.max(1, ...values);
+  const step = 80 / Math.max(1, values.length - 1);
+  const points = values
+    .map((value, at) => `${(at * step).toFixed(1)},${(23 - (value / top) * 21).toFixed(1)}`)
+    .join(" ");
+  return shape(
+    "svg",
+    { class: "spark", viewBox: "0 0 80 24", "aria-hidden": true },
+    values.length > 1 && shape("polygon", { points: `0,24 ${points} 80,24` }),
+    shape("polyline", { points }),
+  );
+}

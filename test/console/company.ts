@@ -1,0 +1,83 @@
+// Four clusters of real Elixir nodes behind a pool of three bridges. They call 60 functions in five routes, and one call
+// in 200 fails.
+import { execFileSync } from "node:child_process";
+import { readdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
+import { type ElixirNode, ElixirNodes } from "../support/elixir-node.ts";
+import { until } from "../support/two-clusters.ts";
+
+const CLUSTERS = { shop: 2, billing: 3, stock: 2, accounts: 1 };
+const MIX_PACKAGE = fileURLToPath(new URL("../../beam/", import.meta.url));
+const SOURCE = fileURLToPath(new URL("company.ex", import.meta.url));
+
+function filesIn(folder: string, ending: string): string[] {
+  return readdirSync(join(MIX_PACKAGE, folder), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(ending))
+    .map((name) => join(MIX_PACKAGE, folder, name));
+}
+
+export class Company {
+  readonly bridges: RunningBridge[] = [];
+  readonly #commands = new BridgeCommands();
+  readonly #running = new Map<string, ElixirNode>();
+  #nodes: ElixirNodes | undefined;
+
+  async start(): Promise<void> {
+    this.#nodes = await ElixirNodes.start();
+    this.cause("idle");
+    const files = [SOURCE, ...filesIn("lib", ".ex")];
+    execFileSync("erlc", ["-o", this.#commands.folder, ...filesIn("src", ".erl")]);
+    // The source prints its routes while it is compiled.
+    const routes = execFileSync("elixirc", ["-o", this.#commands.folder, ...files], { stdio: "pipe" });
+
+    let text = `boundary: strict\npool: {}\nadmin: { listen: { port: 0 } }\nroutes:\n${routes}clusters:\n`;
+    for (const [id, length] of Object.entries(CLUSTERS)) {
+      const names = Array.from({ length }, (_, i) => `${id}${i + 1}`);
+      for (const name of names) await this.#startNode(name);
+      text += `  ${id}: { cookie: cookie_of_${id}, discovery: { hosts: [${names.map((name) => `${name}@127.0.0.1`)}] } }\n`;
+    }
+
+    const env = { ERL_EPMD_PORT: String(this.#nodes.epmd.port) };
+    for (let i = 0; i < 3; i++) this.bridges.push(await this.#commands.run("isthmus.yaml", text, env));
+    for (const bridge of this.bridges) await bridge.ready();
+    this.cause("nothing");
+  }
+
+  /** Tells all nodes what goes wrong from now on. company.ex lists the incidents. */
+  cause(incident: string): void {
+    renameSync(this.#commands.write("next", incident), join(this.#commands.folder, "incident"));
+  }
+
+  /** Replaces a node as a deployment does, and waits until every bridge uses it again. */
+  async redeploy(name: string): Promise<void> {
+    const { name: node, process } = this.#running.get(name)!;
+    this.cause(`stop ${node}`);
+    await until(() => !process.running, `${name} has stopped`);
+    this.cause("nothing");
+    await this.#startNode(name);
+
+    for (const bridge of this.bridges)
+      await until(async () => {
+        const { targets } = JSON.parse((await bridge.get("/status")).text).bridge;
+        return targets.some(({ nodes }) => nodes.some((one) => one.node === node && one.state === "up"));
+      }, `${name} is back`);
+  }
+
+  async kill(cluster: string): Promise<void> {
+    for (const [name, { process }] of this.#running) if (name.startsWith(cluster)) await process.stop();
+  }
+
+  async stop(): Promise<void> {
+    await this.#nodes?.stop();
+    await this.#commands.stop();
+  }
+
+  async #startNode(name: string): Promise<void> {
+    const script = this.#commands.write("start.exs", "Company.start()");
+    const options = ["--no-halt", "-pa", this.#commands.folder, "--erl", "+S 1 +sbwt none +sbwtdio none"];
+    const cookie = `cookie_of_${name.slice(0, -1)}`;
+    this.#running.set(name, await this.#nodes!.node(`${name}@127.0.0.1`, script, cookie, options));
+  }
+}

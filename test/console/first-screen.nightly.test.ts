@@ -1,0 +1,129 @@
+// The promise: if at least five and at least half of a function's recent calls fail or are denied, the first screen of
+// each view names the function or its route, and the cause. packages/isthmus/test/admin/outages.test.ts tests how soon,
+// and for how long.
+//
+// With ISTHMUS_SCREENSHOT=1, this test writes docs/console.png, and saves every screen in .test-cache/screens.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { Company } from "./company.ts";
+import { firstScreen, inTerminal, LAPTOP, launchBrowser, PHONE, ROWS, violations } from "./screens.ts";
+
+const SOON = { timeout: 45_000, interval: 1000 };
+const SCREENS = new URL("../../.test-cache/screens/", import.meta.url);
+const isSaving = process.env["ISTHMUS_SCREENSHOT"] !== undefined;
+
+const company = new Company();
+let browser: Browser;
+let page: Page;
+let top: ReturnType<typeof inTerminal>;
+
+beforeAll(async () => {
+  await company.start();
+  const { url } = company.bridges[0]!;
+  browser = await launchBrowser();
+  page = await browser.newPage({ reducedMotion: "reduce", viewport: LAPTOP });
+  await page.goto(url);
+  top = inTerminal("top", "--url", url);
+}, 300_000);
+
+afterAll(async () => {
+  top?.kill();
+  await browser?.close();
+  await company.stop();
+});
+
+async function status(bridges: number): Promise<string[]> {
+  const terminal = inTerminal(
+    "status",
+    ...company.bridges.slice(0, bridges).flatMap(({ url }) => ["--url", url]),
+  );
+  await terminal.ended;
+  return terminal.rows();
+}
+
+const joined = (rows: string[]) => rows.join(" ").replace(/\s+/g, " ");
+const VIEWS = {
+  console: () => firstScreen(page),
+  top: async () => joined(top.rows().slice(-ROWS)),
+  "status in a pager": async () => joined((await status(1)).slice(0, ROWS - 1)),
+  "status once it has scrolled": async () => joined((await status(1)).slice(1 - ROWS)),
+  "status of the pool": async () => joined((await status(3)).slice(1 - ROWS)),
+};
+
+/** Checks the console in its three appearances. */
+async function inspect(name: string): Promise<void> {
+  const looks = [
+    ["narrow", "light", PHONE],
+    ["dark", "dark", LAPTOP],
+    ["light", "light", LAPTOP],
+  ] as const;
+  if (isSaving) {
+    mkdirSync(SCREENS, { recursive: true });
+    const screens = [top.rows(), await status(1), await status(3)].map((rows) => rows.join("\n"));
+    writeFileSync(new URL(`${name}.txt`, SCREENS), screens.join("\n\n\n"));
+  }
+  for (const [look, colorScheme, viewport] of looks) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(viewport);
+    if (isSaving) writeFileSync(new URL(`${name}, ${look}.png`, SCREENS), await page.screenshot());
+    expect.soft(await violations(page)).toEqual([]);
+    expect.soft(await page.evaluate("document.documentElement.scrollWidth")).toBe(viewport.width);
+  }
+}
+
+async function expectNoOutageDuring(work: Promise<unknown>): Promise<void> {
+  const isDone = work.then(() => true);
+  do {
+    expect(await VIEWS.console()).not.toMatch(/outage/i);
+    expect(await VIEWS.top()).not.toMatch(/outage/i);
+    expect(await page.locator("#map .bad").count()).toBe(0);
+  } while (!(await Promise.race([isDone, sleep(1000, false)])));
+  expect(joined(await status(3))).not.toMatch(/outage/i);
+}
+
+it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
+  await expectNoOutageDuring(sleep(40_000));
+  await inspect("healthy");
+
+  expect((await status(3)).length).toBeLessThanOrEqual(10);
+  expect(await page.locator("#state").textContent()).toBe("Ready");
+  expect(await VIEWS.console()).toContain("1 of 3 bridges");
+  for (const route of ["Billing.Api", "Billing.Invoices", "Stock.Api", "Accounts.Api", "Accounts.Mail"]) {
+    expect(await VIEWS.console()).toContain(route);
+    expect(await VIEWS.top()).toContain(route);
+  }
+  if (isSaving) writeFileSync(new URL("../../docs/console.png", import.meta.url), await page.screenshot());
+});
+
+it("a rolling deployment is no outage", { timeout: 240_000 }, async () => {
+  for (const name of ["billing1", "billing2", "billing3"]) await expectNoOutageDuring(company.redeploy(name));
+});
+
+// The incidents follow each other, so each must also get past the remains of the earlier ones.
+it.each([
+  ["an unlisted struct", () => company.cause("coupon charge"), /Billing.Api.charge.{0,200}Shop.Coupon/],
+  ["a function hangs", () => company.cause("hang quote"), /Billing.Api.quote.{0,200}stopped waiting/],
+  ["one node raises", () => company.cause("raise billing2"), /Billing.{0,100}billing2@.{0,200}DatabaseDown/],
+  ["a cluster is killed", () => company.kill("stock"), /outage.*Stock.Api.{0,200}is connected/is],
+  [
+    "all of billing raises",
+    () => company.cause("raise billing"),
+    /Billing.Invoices.{0,100}billing1@.{0,200}DatabaseDown/,
+  ],
+])("%s", { timeout: 300_000 }, async (name, cause, named) => {
+  company.cause("nothing");
+  await cause();
+  for (const [message, view] of Object.entries(VIEWS))
+    await expect.poll(view, { ...SOON, message }).toMatch(named);
+
+  await expect.poll(() => page.locator("#state").textContent(), SOON).not.toBe("Ready");
+  expect(top.rows().length).toBeLessThanOrEqual(ROWS);
+  await inspect(name);
+});
+
+it("q ends top", async () => {
+  top.type("q");
+  expect(await top.ended).toBe(0);
+});
