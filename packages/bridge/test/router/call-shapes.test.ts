@@ -12,25 +12,39 @@ const ENTRY = tuple(atom("erpc"), atom("execute_cast"), 3);
 const HEAD = [atom("api"), atom("run")];
 
 const improper = (...elements) => new ImproperList(elements, atom("tail"));
-const malformed = (value) => [[...HEAD, improper(value)], improper(...HEAD, [value])];
+const malformed = (value) => [
+  [...HEAD, improper(value)],
+  improper(...HEAD, [value]),
+  [...HEAD, tuple(value)],
+];
 const proper = (value) => [
   [...HEAD, [value]],
   [...HEAD, [improper(value)]],
 ];
-const queuedBytes = ({ bridge }) =>
-  bridge.router("shop").pendingBytes + bridge.router("billing").pendingBytes;
 
 async function start() {
   const route = { from: "shop", to: "billing", function: "api:*", nodes: ROUTE.nodes };
-  const two = await startTwoClusters({ boundary: "strict", routes: [ROUTE, route] });
+  const two = await startTwoClusters({ boundary: "strict", routes: [route] });
   const run = vi.fn(() => 1);
   two.billing1.processes.expose({ "api:run/1": run });
-  // The node would connect again to answer a question that the bridge has just asked.
-  const { phases } = two.clusters.bridge.router("billing").health;
-  await expect.poll(() => phases.of(atom(two.billing1.name))).toBe("started");
-  await two.settled();
+
+  /** Stops the node. @returns a function that starts it again once a call is queued */
+  async function hold() {
+    await two.billing1.close();
+    const release = two.holdBilling();
+    return async () => {
+      await expect.poll(() => two.clusters.bridge.router("shop").pendingBytes).toBeGreaterThan(0);
+      (await two.clusters.start(two.billing1.name)).processes.expose({ "api:run/1": run });
+      release();
+    };
+  }
+
   return Object.assign(two, {
-    counts: () => ({ run: run.mock.calls.length, denied: two.clusters.bridge.status().denied }),
+    hold,
+    counts: () => ({
+      run: run.mock.calls.length,
+      forwarded: two.clusters.bridge.status().traffic.find(({ name }) => name === "api:*").messages,
+    }),
   });
 }
 
@@ -47,24 +61,21 @@ describe.each([
   it("only the proper ones reach the node", async () => {
     await using two = await start();
     const peer = await two.clusters.raw("shop", "raw");
-    const release = isQueued ? two.holdBilling() : undefined;
+    const release = isQueued ? await two.hold() : undefined;
 
-    for (const [i, body] of [...malformed(value), ...proper(value), ...malformed(value)].entries())
-      request(peer, i, encode(body));
-    if (isQueued) await expect.poll(() => queuedBytes(two.clusters)).toBeGreaterThan(0);
-    release?.();
-    await expect.poll(two.counts).toEqual({ run: 2, denied: 4 });
+    for (const [i, body] of [...malformed(value), ...proper(value)].entries()) request(peer, i, encode(body));
+    await release?.();
+    await expect.poll(two.counts).toEqual({ run: 2, forwarded: 2 });
   });
 
   it("only the proper ones reach rex, from a node with fragments and an atom cache", async () => {
     await using two = await start();
-    const release = isQueued ? two.holdBilling() : undefined;
+    const release = isQueued ? await two.hold() : undefined;
 
-    for (const args of [improper(value), [value], [improper(value)], improper(value)])
+    for (const args of [improper(value), tuple(value), [value], [improper(value)]])
       two.shop1.cast({ name: "rex", node: BRIDGE }, tuple(atom("cast"), ...HEAD, args, atom("user")));
-    if (isQueued) await expect.poll(() => queuedBytes(two.clusters)).toBeGreaterThan(0);
-    release?.();
-    await expect.poll(two.counts).toEqual({ run: 2, denied: 2 });
+    await release?.();
+    await expect.poll(two.counts).toEqual({ run: 2, forwarded: 2 });
   });
 });
 
@@ -75,7 +86,6 @@ it("a compressed call is denied whatever its shape", async () => {
     const plain = encode(body).subarray(1);
     request(peer, i, Buffer.concat([Buffer.of(131, 80, 0, 0, 0, plain.length), deflateSync(plain)]));
   }
-  await expect.poll(() => two.counts().denied).toBeGreaterThanOrEqual(5);
-  await two.settled();
-  expect(two.counts().run).toBe(0);
+  await expect.poll(() => two.clusters.bridge.status().denied).toBeGreaterThanOrEqual(5);
+  expect(two.counts().forwarded).toBe(0);
 });

@@ -61,10 +61,11 @@ function sizesByKind(): Map<string, number> {
 /** Always the same node is replaced, so that the other connections grow old. */
 async function replaceNode(world: World): Promise<void> {
   const { workers, history } = world;
-  const old = world.beams.get(world.topology.nodes.shop[0]);
+  const old = world.beams.get(world.topology.nodes.billing.at(-1));
   old.halt();
   world.otp.delete(old);
-  workers.splice(0, workers.length, ...workers.filter(({ process }) => process.node !== old));
+  // A worker is known by its position, and this node's workers are the last ones.
+  workers.length = workers.findIndex(({ process }) => process.node === old);
   await runFor(1000);
   world.startNode(old.name);
   await runFor(10_000);

@@ -70,7 +70,7 @@ export const withoutSize: { a: number; size?: string } = params;
 export const optional = (form?: Form): Form | undefined => stringKeys(form);
 const marked = stringKeys(body);
 export const nothing = stringKeys({});
-export const wraps = <Data,>(data: Data) => [stringKeys(data)].concat([data]);
+export const assignsGeneric = <Data,>(data: Data) => [stringKeys(data)].concat([data]);
 export const marks = <Data,>(data: Data): Data => stringKeys(data);
 export const copies = <Data extends object>(data: Data): Data => like(data, { ...data });
 export let reassigned = tuple(...saved.sort);
