@@ -94,7 +94,11 @@ it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
     expect(await VIEWS.console()).toContain(route);
     expect(await VIEWS.top()).toContain(route);
   }
-  if (isSaving) writeFileSync(new URL("../../docs/console.png", import.meta.url), await page.screenshot());
+  if (!isSaving) return;
+
+  const { y, height } = (await page.locator(".columns").boundingBox())!;
+  const clip = { x: 0, y: 0, width: LAPTOP.width, height: y + height + 20 };
+  writeFileSync(new URL("../../docs/console.png", import.meta.url), await page.screenshot({ clip }));
 });
 
 it("a rolling deployment is no outage", { timeout: 240_000 }, async () => {
@@ -121,6 +125,14 @@ it.each([
   await expect.poll(() => page.locator("#state").textContent(), SOON).not.toBe("Ready");
   expect(top.rows().length).toBeLessThanOrEqual(ROWS);
   await inspect(name);
+});
+
+it("a route opens to show its nodes and functions", { timeout: 120_000 }, async () => {
+  await page.getByRole("button", { name: "Billing.Invoices" }).click();
+  expect(await page.locator("tr.node").count()).toBe(3);
+  expect(await page.locator("tr.function").count()).toBe(8);
+  await page.locator("tr.function").last().scrollIntoViewIfNeeded();
+  await inspect("an open route");
 });
 
 it("q ends top", async () => {

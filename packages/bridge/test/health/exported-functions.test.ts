@@ -18,7 +18,8 @@ function lookFor(text: string, answers: Record<string, string>) {
   };
   const functions = new ExportedFunctions(watcher, clock, () => undefined);
   functions.want([wanted]);
-  return async (ms: number) => {
+  return async (ms: number, { rechecks = false } = {}) => {
+    if (rechecks) functions.recheck();
     clock.advance(ms);
     await new Promise(setImmediate);
     return functions.presence(wanted);
@@ -43,6 +44,14 @@ it("notices that a deployment adds or removes the function", async () => {
   expect(await after(5000)).toBe("present");
   answers.get_module_info = "[]";
   expect([await after(55_000), await after(5000)]).toEqual(["present", "missing"]);
+});
+
+it("finds the function at once when it is told to look again", async () => {
+  const answers = { ensure_loaded: "{error, nofile}", get_module_info: "[{get, 1}]" };
+  const after = lookFor("m:get/1", answers);
+  expect(await after(0)).toBe("missing");
+  answers.ensure_loaded = "{module, m}";
+  expect([await after(0), await after(0, { rechecks: true })]).toEqual(["missing", "present"]);
 });
 
 it("takes no answer for a yes", async () => {
