@@ -1,6 +1,7 @@
 %% Both ends of the calls in the tests that use service-scene.ts.
 -module(service_probe).
 -export([plain/2, rated/2, small/2, capped/2, far/2]).
+-export([rescued_call/4]).
 -export([start_calls/1, start_imitations/0, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
 
 %% These differ only in their routes.
