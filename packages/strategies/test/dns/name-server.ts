@@ -54,6 +54,7 @@ export class NameServer {
     });
     tcp.on("connection", (socket) => {
       this.#sockets.add(socket);
+      socket.on("close", () => this.#sockets.delete(socket));
       socket.on("error", () => socket.destroy());
       socket.on("data", (bytes) => {
         for (const answer of this.#answers(bytes.subarray(2), "tcp", socket.remotePort!)) {
