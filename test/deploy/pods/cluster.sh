@@ -25,7 +25,8 @@ export KUBECONFIG=$PWD/kubeconfig HOME=$PWD TMPDIR=$PWD
 hostname node1
 ip link set lo up
 ip address add 10.96.0.1/32 dev lo
-ip link add cni0 type bridge
+# Without a fixed MAC address, the bridge changes it as pods come and go, and other pods lose the API server for a while.
+ip link add cni0 address 02:00:00:00:00:01 type bridge
 ip address add 10.244.0.1/24 dev cni0
 ip address add fd00:244::1/64 dev cni0 nodad
 ip link set cni0 up
@@ -109,7 +110,7 @@ echo admin,admin,admin,system:masters >tokens.csv
 kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=10.244.0.1 --secure-port=443 --cert-dir=certs \
   --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=accounts.key \
   --service-account-signing-key-file=accounts.key --authorization-mode=RBAC --token-auth-file=tokens.csv \
-  --service-cluster-ip-range=10.96.0.0/16 --kubelet-preferred-address-types=InternalIP \
+  --service-cluster-ip-range=10.96.0.0/16,fd00:96::/112 --kubelet-preferred-address-types=InternalIP \
   --enable-priority-and-fairness=false &>api.log &
 
 # image NAME:TAG ARGUMENTS...
