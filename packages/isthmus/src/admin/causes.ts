@@ -122,14 +122,21 @@ export function manyOf(names: readonly string[], first: readonly string[] = []):
   return `${counted(names.length, "function")} of ${firstFew(modules, MAX_MODULES)}`;
 }
 
-function explainCalls({ kind, reason = "", places, ms }: Cause): string[] {
+function explainCalls({ kind, reason = "", targets, places, ms }: Cause): string[] {
   if (kind === "abandoned") return [`the caller stopped waiting after ${duration(ms)}`];
   if (kind === "slow") return [`the answer took ${duration(ms)}`];
 
   const located = places.map((place) => `at ${place}`);
   const text = places.length === 0 ? reason : `${reason} ${firstFew(located, MAX_NAMED)}`;
-  if (text.startsWith("error undef at "))
-    return [text, "The node does not have that function. Check its arity, and that it has been deployed."];
+  if (text.startsWith("error undef at ")) {
+    const isExported = places.every((place) =>
+      targets.some((target) => readable(target) === readable(place)),
+    );
+    const advice = isExported
+      ? "The node does not have that function. Check its arity, and that it has been deployed."
+      : "The call has reached code that the node lacks. Deploy the module that is named above.";
+    return [text, advice];
+  }
   // The strict boundary writes these reasons, and has reported the failure on its node.
   if (/^(error|throw|exit .* at) /.test(text)) return [text, "Look for the details in that node's log."];
   return [text];
