@@ -13,7 +13,7 @@ function explained(topic: string): { readonly status: number; readonly text: str
 
 it.each([
   ["NO_PROCESS", /^NO_PROCESS\n\n/],
-  ["RELATION_LIMIT", /maxRelationsPerNode[\s\S]*`maxRelations`/],
+  ["RELATION_LIMIT", /maxRelationsPerNode[\s\S]*`max_relations`/],
   ["atom_limit", /^ATOM_LIMIT\n\n/],
   ["noproc", /signal denied/],
   ["noconnection", /isthmus status/],
