@@ -49,12 +49,14 @@ function formsOf(problem: Problem, columns: number): [string[], string[], string
   const whole = printable(headline({ ...problem, title: subject }));
   const explained = details.map((text) => `  ${printable(text)}`);
   const wrap = (text: string): string[] => wrapped(text, columns);
+  // YAML allows a line break only if the rest is indented further than its key.
+  const yaml = (entry?.split("\n") ?? []).flatMap((line) => wrapped(printable(line), columns, 6));
 
   const head = wrap(printable(headline({ title: subject, ...(when && { when }) })));
   return [
     [...head, ...explained.slice(0, 1).map((text) => cut(text, columns))],
     [whole, ...explained.slice(0, 1)].flatMap(wrap),
-    [whole, ...explained, ...(entry?.split("\n").map(printable) ?? [])].flatMap(wrap),
+    [...[whole, ...explained].flatMap(wrap), ...yaml],
   ];
 }
 
