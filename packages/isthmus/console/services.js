@@ -101,7 +101,7 @@ const cell = (label, ...children) => h("td", { "data-label": label }, ...childre
 /** @param {Figures} figures */
 const latencyCells = ({ median, slowest }) => [
   cell("median", duration(median)),
-  cell("95 %", duration(slowest)),
+  cell("p95", duration(slowest)),
 ];
 
 /**

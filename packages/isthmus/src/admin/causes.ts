@@ -134,7 +134,7 @@ function explainCalls({ kind, reason = "", targets, places, ms }: Cause): string
     );
     const advice = isExported
       ? "The node does not have that function. Check its arity, and that it has been deployed."
-      : "The call has reached code that the node lacks. Deploy the module that is named above.";
+      : `The call needs ${firstFew(places, MAX_NAMED)}, which the node lacks. Check the name, and that the code has been deployed.`;
     return [text, advice];
   }
   // The strict boundary writes these reasons, and has reported the failure on its node.

@@ -21,7 +21,7 @@ const COLUMNS: readonly { head: string; needs: number; text(figures: Figures): s
   { head: "success", needs: 50, text: ({ success }) => percent(success) },
   { head: "failed/s", needs: 0, text: ({ failures }) => short(failures) },
   { head: "median", needs: 100, text: ({ median }) => duration(median) },
-  { head: "95 %", needs: 70, text: ({ slowest }) => duration(slowest) },
+  { head: "p95", needs: 70, text: ({ slowest }) => duration(slowest) },
   { head: "data/s", needs: 110, text: ({ bytes }) => size(bytes) },
 ];
 
