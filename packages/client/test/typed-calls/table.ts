@@ -167,6 +167,7 @@ export const TABLE: readonly Row[] = [
       "stringKeys(body)",
       "stringKeys({ a: [1], b: { c: new Date() } })",
       "stringKeys(new Form())",
+      "stringKeys({})",
       'stringKeys(JSON.parse("{}"))',
       "saved.params",
       "{}",
@@ -178,7 +179,7 @@ export const TABLE: readonly Row[] = [
   },
   {
     spec: "%{String.t() => String.t()}",
-    right: ["stringKeys({})", "stringKeys(body)", "stringKeys(new Form())", 'stringKeys({ size: "L" })'],
+    right: ["stringKeys(body)", "stringKeys(new Form())", 'stringKeys({ size: "L" })'],
     wrong: ["body", '{ a: "b" }', "stringKeys({ a: 1 })"],
   },
   {
