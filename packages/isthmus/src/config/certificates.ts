@@ -1,3 +1,4 @@
+import { groupBy } from "@isthmus/bridge/internal";
 import type { OptionPath } from "@isthmus/wire";
 import { dateProblem, dayOf, decidingAuthority, type Validity } from "@isthmus/wire/internal";
 
@@ -46,11 +47,7 @@ export function watchedAuthorities(
   authorities: readonly PemFile[],
   certificates: readonly PemFile[],
 ): (PemFile & Validity)[] {
-  const sections = new Map<string, PemFile[]>();
-  for (const file of authorities.filter(({ path }) => path.includes("ca"))) {
-    const section = sectionOf(file, "ca");
-    sections.set(section, [...(sections.get(section) ?? []), file]);
-  }
+  const sections = groupBy(authorities, (file) => (file.path.includes("ca") ? [sectionOf(file, "ca")] : []));
 
   return Array.from(sections, ([section, files]) => {
     // `tls.dial` and `tls.accept` inherit the keys of `tls`.
