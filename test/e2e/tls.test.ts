@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Certificates, makeCertificates } from "../support/beam-certificates.ts";
 import { BridgeCommands } from "../support/bridge-command.ts";
@@ -96,6 +96,23 @@ describe("a cluster over TLS", () => {
     expect(JSON.parse(text).reasons).toEqual([{ cluster: "shop", reason: "is connected to no node" }]);
     expect(await secure.eval("nodes(hidden)")).toBe("[]");
     await bridge.kill();
+  });
+
+  it("is refused once the common authority has expired, and the bridge does not blame the node", async () => {
+    const expired = makeCertificates({ isAuthorityExpired: true });
+    onTestFinished(() => expired.remove());
+    const node = await startBeam({
+      name: "shop2@127.0.0.1",
+      cookie: "shop_biscuit",
+      epmdPort: epmds[0]!.port,
+      args: expired.erl,
+    });
+    onTestFinished(() => node.stop());
+
+    const bridge = await bridges.run("expired.yaml", config(files(expired)).replaceAll("shop1", "shop2"));
+    onTestFinished(() => bridge.kill());
+    await expect.poll(() => bridge.output).toMatch(/TLS_CERT_EXPIRED.*our own ca option expired on/);
+    expect(await node.eval("nodes(hidden)")).toBe("[]");
   });
 
   it("is linked with a cluster that has another authority", async () => {

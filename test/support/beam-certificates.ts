@@ -16,7 +16,7 @@ export interface Certificates {
 }
 
 /** Makes them with openssl. */
-export function makeCertificates(): Certificates {
+export function makeCertificates({ isAuthorityExpired = false } = {}): Certificates {
   const folder = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
   const openssl = (args: string) => execFileSync("openssl", args.split(" "), { cwd: folder, stdio: "pipe" });
   const key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes";
@@ -26,6 +26,8 @@ export function makeCertificates(): Certificates {
   openssl(
     "x509 -req -in node.csr -CA ca.pem -CAkey ca.key -CAcreateserial -out node.pem -days 2 -extfile ext",
   );
+  if (isAuthorityExpired) openssl("x509 -in ca.pem -signkey ca.key -days -1 -out ca.pem");
+
   const options = `{certfile,"${folder}/node.pem"},{keyfile,"${folder}/node.key"},{cacertfile,"${folder}/ca.pem"},{verify,verify_peer}`;
   writeFileSync(
     join(folder, "dist.conf"),
