@@ -1,7 +1,7 @@
 %% Both ends of the calls in the tests that use service-scene.ts.
 -module(service_probe).
 -export([plain/2, rated/2, small/2, capped/2, far/2]).
--export([rescued_call/4]).
+-export([rescued_call/4, suspend_in_call/2, resume_calls/0]).
 -export([start_calls/1, start_imitations/0, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
 
 %% These differ only in their routes.
@@ -50,6 +50,33 @@ start_load(LongestMs) ->
     Large = binary:copy(<<"x">>, 20000000),
     Work = fun(Ms, Value) -> fun() -> {plain, {work, pick([0, rand:uniform(Ms), Ms]), Value}, 120000} end end,
     start_callers(1, [Work(5, ok), Work(5, ok), Work(500, Large), Work(1000, Large), Work(LongestMs, Large)]).
+
+%% Starts one call with each helper, and suspends the callers once they wait for their answers.
+suspend_in_call(Function, Deed) ->
+    Start = fun(Helper) ->
+        Caller = spawn(fun() -> exit(Helper:try_call(?MODULE, Function, [0, Deed], 120000)) end),
+        suspend_in_erpc(Caller),
+        Caller
+    end,
+    put(callers, lists:map(Start, [isthmus_pool, 'Elixir.Isthmus.Pool'])),
+    ok.
+
+suspend_in_erpc(Caller) ->
+    case process_info(Caller, [status, current_function]) of
+        [{status, waiting}, {current_function, {erpc, _, _}}] -> erlang:suspend_process(Caller);
+        _ -> timer:sleep(10), suspend_in_erpc(Caller)
+    end.
+
+%% Returns the reasons for which those calls failed.
+resume_calls() -> lists:map(fun resume_call/1, erase(callers)).
+
+resume_call(Caller) ->
+    Monitor = monitor(process, Caller),
+    erlang:resume_process(Caller),
+    receive
+        {'DOWN', Monitor, _, _, {error, #{reason := Reason}}} -> Reason;
+        {'DOWN', Monitor, _, _, {error, Reason}} -> Reason
+    end.
 
 start_callers(Seed, Nexts) ->
     Start = fun({N, Next}) -> spawn(fun() -> rand:seed(exsss, {Seed, N, 0}), calls(Next, []) end) end,
