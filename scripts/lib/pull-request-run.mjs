@@ -30,9 +30,12 @@ export async function repeatPullRequestRun() {
       (await quietStep("Giving it to the user nobody", "chown", ["-R", "nobody:nogroup", home]));
     if (!isPrepared) throw new StepFailed("The run of a pull request could not be prepared.");
 
+    // The variables that npm has set name root's cache and configuration.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("npm_")));
+
     let hasFailed = false;
     for (const PATH of [process.env.PATH, [join(newest, "bin"), process.env.PATH].join(delimiter)]) {
-      const options = { cwd: checkout, env: { ...process.env, HOME: home, PATH } };
+      const options = { cwd: checkout, env: { ...env, HOME: home, PATH } };
       const { status } = await run("setpriv", [...AS_NOBODY, "npm", "test", "--", "--portable"], options);
       hasFailed ||= status !== 0;
     }
