@@ -64,7 +64,7 @@ suspend_in_call(Function, Deed) ->
 suspend_in_erpc(Caller) ->
     case process_info(Caller, [status, current_function]) of
         [{status, waiting}, {current_function, {erpc, _, _}}] -> erlang:suspend_process(Caller);
-        _ -> timer:sleep(10), suspend_in_erpc(Caller)
+        [_, _] -> timer:sleep(10), suspend_in_erpc(Caller)
     end.
 
 %% Returns the reasons for which those calls failed.
