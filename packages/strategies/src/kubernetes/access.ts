@@ -99,7 +99,7 @@ export class ApiAccess {
 
   /**
    * Streams the response at a path, and calls `onLine` for each line.
-   * @param silenceMs the idle timeout, in milliseconds
+   * @param options.silenceMs the idle timeout, in milliseconds
    * @throws IsthmusError the same errors as `httpLines` and {@link ApiAccess.json}. Errors from `onLine` are passed on.
    */
   lines(
