@@ -35,7 +35,7 @@ it("the alert rules are valid, and fire as their tests expect", () => {
   const tests = fileURLToPath(new URL("alerts.test.yaml", import.meta.url));
   promtool(["test", "rules", tests]);
   const tested =
-    readFileSync(tests, "utf8") + readFileSync(new URL("pools.real.test.ts", import.meta.url), "utf8");
+    readFileSync(tests, "utf8") + readFileSync(new URL("pools.debian.real.test.ts", import.meta.url), "utf8");
   const alerts = readFileSync(`${folder}alerts.yaml`, "utf8").matchAll(/alert: (\w+)/g);
   expect(Array.from(alerts, ([, name]) => name!).filter((name) => !tested.includes(name))).toEqual([]);
 });
