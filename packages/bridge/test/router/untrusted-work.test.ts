@@ -114,7 +114,7 @@ describe("the log", () => {
     const risky =
       "error_info, '__struct__', 'Elixir.USD', erlang, os, rpc, erl_eval, code, file, timer, elixir, diameter_lib";
     expect(await reasonFor(parseTerm(`['USD', zip, ${risky}, tags, ssl_mode]`))).toContain(
-      'add ":USD", zip, tags, ssl_mode to the atoms of clusters.shop. OTP also has modules named zip, tags, so',
+      'merge atoms: [":USD", zip, tags, ssl_mode] into clusters.shop. OTP also has modules named zip, tags, so',
     );
   });
 
