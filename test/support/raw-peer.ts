@@ -138,9 +138,11 @@ class Connection implements RawPeer {
   }
 
   async take(matches: (frame: Buffer) => boolean = () => true, timeoutMs = 30_000): Promise<Buffer> {
+    // Searching thousands of frames again for each new one would use up the timeout.
+    let at = 0;
     for (const end = Date.now() + timeoutMs; ; ) {
-      const at = this.received.findIndex(matches);
-      if (at >= 0) return this.received.splice(at, 1)[0]!;
+      for (; at < this.received.length; at++)
+        if (matches(this.received[at]!)) return this.received.splice(at, 1)[0]!;
       if (!this.open) throw new Error("the node closed the connection");
       if (Date.now() >= end) throw new Error(`no such frame came within ${timeoutMs} ms`);
       await new Promise<void>((resolve) => {
