@@ -2,12 +2,14 @@
 import { startBridge } from "@isthmus/bridge";
 import { afterAll, expect, it } from "vitest";
 import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
+import { needsOtp } from "../support/peers.ts";
 import { Ends, startCluster, until } from "../support/two-bridges.ts";
 
 const ends = new Ends();
 afterAll(() => ends.run());
 
-it("carries labels and the tokens of applications between clusters with full trust", async () => {
+it("carries labels and the tokens of applications between clusters with full trust", async (context) => {
+  needsOtp(context, 29);
   const [a, b] = await Promise.all(["a", "b"].map((name) => startCluster(ends, name, { otp: 29 })));
   const collector = ends.add(await startCollector(), (one) => one.close());
   const bridge = await startBridge({
