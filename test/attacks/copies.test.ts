@@ -1,5 +1,6 @@
 // What the policy judges is what the receiver gets, also when its node is known or connected only later.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { needsOtp, requireOtp } from "../support/peers.ts";
 import { atom, int, list, type RawPeer, ref, tuple, u32 } from "../support/raw-peer.ts";
 import { type Arena, startArena, until } from "./arena.ts";
 
@@ -24,6 +25,10 @@ beforeAll(async () => {
   peer = await arena.raw();
 });
 afterAll(() => arena?.stop());
+beforeEach((context) => {
+  // Any release will do that has no native records.
+  if (requireOtp(27).release >= 29) needsOtp(context, 27);
+});
 
 let calls = 0;
 const callLength = (items: readonly Buffer[]): void => {
