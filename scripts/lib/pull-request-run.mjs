@@ -30,7 +30,7 @@ export async function repeatPullRequestRun() {
       (await quietStep("Giving it to the user nobody", "chown", ["-R", "nobody:nogroup", home]));
     if (!isPrepared) throw new StepFailed("The run of a pull request could not be prepared.");
 
-    // The variables that npm has set name root's cache and configuration.
+    // npm's variables point to root's cache and configuration, which other users cannot open.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("npm_")));
 
     let hasFailed = false;
