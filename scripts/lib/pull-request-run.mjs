@@ -7,6 +7,7 @@ import { canInstall, installDebianPackages } from "./ensure-debian-packages.mjs"
 import { buildOtp } from "./ensure-otp.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
+import { testEnvironment } from "./test-environment.mjs";
 
 export const WORKFLOW_PACKAGES = ["erlang-nox", "erlang-dev", "elixir"];
 const NEWEST_OTP = 29;
@@ -30,12 +31,10 @@ export async function repeatPullRequestRun() {
       (await quietStep("Giving it to the user nobody", "chown", ["-R", "nobody:nogroup", home]));
     if (!isPrepared) throw new StepFailed("The run of a pull request could not be prepared.");
 
-    // npm's variables point to root's cache and configuration, which other users cannot open.
-    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("npm_")));
-
     let hasFailed = false;
     for (const PATH of [process.env.PATH, [join(newest, "bin"), process.env.PATH].join(delimiter)]) {
-      const options = { cwd: checkout, env: { ...env, HOME: home, PATH } };
+      // npm's variables would point to root's cache and configuration, which other users cannot open.
+      const options = { cwd: checkout, env: { ...testEnvironment(), HOME: home, PATH } };
       const { status } = await run("setpriv", [...AS_NOBODY, "npm", "test", "--", "--portable"], options);
       hasFailed ||= status !== 0;
     }

@@ -1,0 +1,10 @@
+import { withoutErlangVariables } from "./ensure-otp.mjs";
+
+/**
+ * The environment, without the variables that npm adds and those that affect Erlang nodes or Isthmus.
+ * @returns {Record<string, string | undefined>}
+ */
+export function testEnvironment() {
+  const entries = Object.entries(withoutErlangVariables(process.env));
+  return Object.fromEntries(entries.filter(([name]) => !/^(ISTHMUS_|npm_|INIT_CWD$|NODE_ENV$)/.test(name)));
+}
