@@ -10,6 +10,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
+import type { Traffic } from "../traffic/traffic.ts";
 import { LongPolls } from "./long-polls.ts";
 import { type CallBatch, NodeLoad } from "./node-load.ts";
 
@@ -40,7 +41,7 @@ export class ServiceLoad {
   }
 
   /** Counts a call. When it ends, pass the result to {@link NodeLoad.ended}. */
-  started(connection: Pick<Connection, "peer" | "closeReason">, mfa: string): CallBatch {
+  started(connection: Pick<Connection, "peer" | "closeReason">, mfa: string, calls: Traffic): CallBatch {
     let load = this.nodes.get(connection.peer);
     if (load === undefined || load.connection.closeReason !== undefined) {
       load = new NodeLoad(connection, this);
@@ -48,7 +49,11 @@ export class ServiceLoad {
     }
 
     load.lastCall = ++this.#calls;
-    return load.started(this.#reviewedAt, mfa);
+
+    // A poll's result still says something about the node, so it gets a batch that has already expired.
+    if (this.longPolls.includes(mfa, calls, this.nodes.size))
+      return { load, since: this.#reviewedAt, inFlight: 0 };
+    return load.started(this.#reviewedAt);
   }
 
   isThrottled(node: Atom, mfa: string): boolean {

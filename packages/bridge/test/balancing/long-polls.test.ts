@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { hangs, routesOf, startService } from "./service.ts";
+import { hangs, OK, routesOf, startService } from "./service.ts";
 
 const [POLL, CHARGE] = [0, 1];
 
@@ -28,6 +28,17 @@ async function shareBesideWave(service) {
   await callMany(service, 60);
   return (await service.run(3, { choose: () => CHARGE }))[1];
 }
+
+it("a few slow calls still count as load, because they may be working", { tags: ["long"] }, async () => {
+  await using service = await startService(routesOf(2));
+  await answerAfter(service, 6000);
+
+  service.work.fill((i) => (i === POLL ? hangs() : OK));
+  const before = [...service.started()];
+  await callMany(service, 2);
+  const idle = service.started().map((count, at) => Number(count === before[at]));
+  expect(await service.run(1, { choose: () => CHARGE })).toEqual(idle);
+});
 
 describe("a wave of calls to a restarted node", { tags: ["long"] }, () => {
   it("does not push other calls away if they are long polls", async () => {
