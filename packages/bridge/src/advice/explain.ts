@@ -226,7 +226,7 @@ function howToAllow(
     };
   });
   const denied = { cluster: from, to, node: "", operation, target, count: 1, secondsAgo: 0 };
-  const { allow, reason } = advise(rule === undefined ? denied : { ...denied, rule }, known);
+  const { allow, reason } = advise(rule === undefined ? denied : { ...denied, rule }, known, [], routes);
   // Do not suggest a second route for the same function, because it would be refused or never used.
   const route = subject === "rpc" && functionExports(plan, from, target).find(({ isRule }) => !isRule);
   if (allow !== undefined && route)
