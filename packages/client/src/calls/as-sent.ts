@@ -28,12 +28,15 @@ type ContainerAsSent<Value, Path extends unknown[]> =
       ? TupleOf<PartsAsSent<Elements, Path>>
       : Value
     : Value extends KeywordOf<infer Fields>
-      ? KeywordOf<PartsAsSent<Fields, Path>>
+      ? KeywordOf<PartsAsSent<DefinedFields<Fields>, Path>>
       : Value extends Unconverted
         ? Value
         : Value extends Plain | readonly unknown[]
           ? PartsAsSent<Value, Path>
           : Value;
+
+/** `keyword` leaves out the fields that are undefined. */
+type DefinedFields<Fields> = { [Name in keyof Fields]-?: Exclude<Fields[Name], undefined> };
 
 type PartsAsSent<Value, Path extends unknown[]> = { [Key in keyof Value]: AsSent<Value[Key], Path> };
 

@@ -87,6 +87,8 @@ export const handwritten = (client: Client<Handwritten>, json: Json, pairs: Pair
 ];
 export const untyped = (client: Client, args: unknown[]) => [client.call("m", "f", args), client.call("m", "f", [{ a: ["b"] }, stringKeys(args)])];
 export const options = <Limit extends number>(limit: Limit): KeywordOf<{ limit: number; prefix?: string }> => keyword({ limit });
+export const addsField = <Fields extends object>(fields: Fields, name: keyof Fields & string) => keyword(fields).push([name, fields[name]]);
+export const addsOptional = (page: { limit?: number }) => keyword(page).push(["limit", page.limit]);
 export const stubbedClient: Pick<Client<Modules>, "call"> = { call: async (_module: string, _name: string, _args: readonly unknown[]): Promise<any> => true };
 export const key = (id: number) => tuple(atom("user"), id);
 export const spreads = (filter: ShopFilterInput) => [{ ...filter }, { ...struct("X", { a: 1 }) }];
@@ -321,7 +323,11 @@ export const TABLE: readonly Row[] = [
     wrong: ["{ limit: 1 }", "keyword({ limt: 1 })", 'keyword({ order: "asc" })', 'keyword({ limit: "1" })'],
   },
   { spec: "keyword", right: ["keyword({ a: 1 })", "keyword(new Form())"], wrong: ["{ a: 1 }", '[["a", 1]]'] },
-  { spec: "keyword(integer)", right: ["keyword({ a: 1 })"], wrong: ['keyword({ a: "1" })'] },
+  {
+    spec: "keyword(integer)",
+    right: ["keyword({ a: 1 })", "keyword({ a: 1 } as { a?: number; b: number | undefined })"],
+    wrong: ['keyword({ a: "1" })', 'keyword({ a: "1" } as { a?: string })'],
+  },
   { spec: "status", right: ['atom("open")'], wrong: ['"open"', "saved.filter.status"] },
   { spec: "module", right: ['atom("Elixir.Shop")'], wrong: ['"Shop"'] },
   { spec: "boolean", right: ["true"], wrong: ['"true"', "null"] },
