@@ -69,6 +69,15 @@ defmodule Isthmus.CallsTest do
       assert catch_error(Isthmus.Pool.call!(:erlang, :error, [%KeyError{key: 7}])) == %KeyError{key: 7}
     end
 
+    test "names the function in the stack of its exception" do
+      Isthmus.Pool.call!(:erlang, :error, [%KeyError{}])
+      flunk("returned")
+    rescue
+      KeyError ->
+        assert [{:erlang, :error, 1, []} | callers] = __STACKTRACE__
+        assert List.keymember?(callers, __MODULE__, 0)
+    end
+
     test "raises an error that names the function for every other failure" do
       nested = %Isthmus.Pool.Error{reason: {:not_started, :no_bridge}, message: "Ledger.book/1 has not run"}
 
