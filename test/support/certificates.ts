@@ -48,6 +48,16 @@ export class Certificates {
     return read({ certFile: renewed, keyFile });
   }
 
+  /** The same CA with its own key, but signed by another one. */
+  crossSign({ certFile, keyFile }: Certificate, signer: Certificate, days: number): Certificate {
+    const signed = `${certFile}.cross`;
+    const by = ["-CA", signer.certFile, "-CAkey", signer.keyFile, "-set_serial", String(++this.#serial)];
+    // The old extensions would still name the CA itself as the signer.
+    const extensions = ["-clrext", "-extfile", this.file("cross.ext", "basicConstraints=critical,CA:TRUE\n")];
+    this.#openssl(["x509", "-in", certFile, ...by, ...extensions, "-days", String(days), "-out", signed]);
+    return read({ certFile: signed, keyFile });
+  }
+
   /** A certificate for the given `subjectAltName`, such as `DNS:localhost,IP:127.0.0.1`. */
   certificate(name: string, authority: Certificate, subjectAltName: string, days = 2): Certificate {
     const files = this.#files(name);

@@ -20,25 +20,40 @@ export function validitiesIn(pem: Pem): Validity[] {
 /**
  * Finds the CA whose expiry will end our connections. That is the one which signed `own`, even if its successor is
  * already trusted, or a CA above it that expires sooner. If none signed `own`, it is the one that expires last.
+ * @param own our certificates, each followed by its chain
  * @returns its validity, and the position of its file in `files`
  */
 export function decidingAuthority(
   files: readonly Pem[],
-  own: Pem | undefined,
+  own: readonly Pem[],
 ): (Validity & { readonly file: number }) | undefined {
   // A CA can be renewed with the same key, and then its latest certificate counts.
   const latestFirst = files
     .flatMap((pem, file) => certificatesIn(pem).map((ca) => ({ ca, file, ...validityOf(ca) })))
     .sort((one, other) => other.to.getTime() - one.to.getTime());
 
-  const chain = new Set(own === undefined ? [] : certificatesIn(own));
-  for (const link of chain) {
-    const signer = latestFirst.find(({ ca }) => link.checkIssued(ca) && link.verify(ca.publicKey));
-    if (signer !== undefined) chain.add(signer.ca);
-  }
+  const trusted = latestFirst.map(({ ca }) => ca);
+  const needed = new Set(own.flatMap((pem) => pathToRoot(certificatesIn(pem), trusted)));
 
-  const deciding = latestFirst.findLast(({ ca }) => chain.has(ca)) ?? latestFirst[0];
+  const deciding = latestFirst.findLast(({ ca }) => needed.has(ca)) ?? latestFirst[0];
   return deciding && { from: deciding.from, to: deciding.to, file: deciding.file };
+}
+
+/**
+ * Follows the signers from the first certificate of `chain`. Like OpenSSL, this prefers a trusted signer. So a trusted
+ * root ends the path, even if the chain also has a copy of it that an older root has signed.
+ */
+function pathToRoot(
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+): X509Certificate[] {
+  const candidates = [...trusted, ...chain];
+  const path = new Set(chain.slice(0, 1));
+  for (const link of path) {
+    const signer = candidates.find((one) => link.checkIssued(one) && link.verify(one.publicKey));
+    if (signer !== undefined) path.add(signer);
+  }
+  return [...path];
 }
 
 /** Returns why a certificate is not valid at the time `now`, such as "expired on 2026-12-24", or undefined if it is valid. */
@@ -58,7 +73,8 @@ const authorities = new WeakMap<OwnTlsFiles, Validity | undefined>();
 
 /** Returns the sentences for a failed connection if our own CA has expired. */
 export function expiredAuthorityAdvice(files: OwnTlsFiles): string | undefined {
-  if (!authorities.has(files)) authorities.set(files, decidingAuthority([files.ca ?? []].flat(), files.cert));
+  if (!authorities.has(files))
+    authorities.set(files, decidingAuthority([files.ca ?? []].flat(), [files.cert ?? []].flat()));
 
   const end = authorities.get(files)?.to;
   if (end === undefined || Date.now() <= end.getTime()) return undefined;

@@ -57,7 +57,7 @@ export function watchedAuthorities(
     });
     const { file, from, to } = decidingAuthority(
       files.map(({ pem }) => pem),
-      own.map(({ pem }) => pem).join("\n"),
+      own.map(({ pem }) => pem),
     )!;
     return { ...files[file]!, from, to };
   });

@@ -6,6 +6,7 @@ import { parseConfig } from "../../src/config/config.ts";
 
 const DAY_MS = 86_400_000;
 const OWN = "certificate: own.pem, key: own.key";
+const CROSS = "certificate: cross.pem, key: own.key";
 
 describe("the watched CA", { tags: ["long"] }, () => {
   let made: Certificates;
@@ -16,7 +17,8 @@ describe("the watched CA", { tags: ["long"] }, () => {
       made.authority("signer", 100),
       made.authority("successor", 900),
     ];
-    made.certificate("own", signer, "IP:127.0.0.1", 365);
+    const own = made.certificate("own", signer, "IP:127.0.0.1", 365);
+    made.file("cross.pem", own.cert + made.crossSign(signer, retired, 400).cert);
     made.file("all.pem", `${retired.cert}${signer.cert}${successor.cert}`.replaceAll("\n", "\r\n"));
     made.file("renewed.pem", signer.cert + made.renew(signer, 500).cert);
   });
@@ -35,6 +37,8 @@ describe("the watched CA", { tags: ["long"] }, () => {
     ["is found in a list", `${OWN}, ca: [retired.pem, signer.pem, successor.pem]`, "ca[1]", 100],
     ["is found for a certificate of one role", `ca: all.pem, accept: { ${OWN} }`, "ca", 100],
     ["is the renewed one, if it has kept its key", `${OWN}, ca: renewed.pem`, "ca", 500],
+    ["is the trusted root, although an older one has signed it too", `${CROSS}, ca: all.pem`, "ca", 100],
+    ["is the older root, if only that is trusted", `${CROSS}, ca: [successor.pem, retired.pem]`, "ca[1]", 5],
     [
       "expires last, if none has signed our certificate",
       `${OWN}, ca: [successor.pem, retired.pem]`,
