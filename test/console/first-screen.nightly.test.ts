@@ -25,7 +25,7 @@ beforeAll(async () => {
   browser = await launchBrowser();
   page = await browser.newPage({ reducedMotion: "reduce", viewport: LAPTOP });
   await page.goto(url);
-  top = inTerminal("top", "--url", url);
+  top = inTerminal(["top", "--url", url]);
 }, 300_000);
 
 afterAll(async () => {

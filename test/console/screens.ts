@@ -35,10 +35,11 @@ export async function violations(page: Page): Promise<string[]> {
     violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html)))`);
 }
 
-/** Runs the CLI in a terminal of 80 by 24. */
-export function inTerminal(...args: string[]) {
+/** Runs the CLI in a terminal of 80 by 24. @param script a shell script in which `%` stands for the CLI */
+export function inTerminal(args: readonly string[], script = "exec %") {
   const words = [process.execPath, command, ...args].map((word) => `'${word}'`).join(" ");
-  const child = spawn("script", ["-qefc", `stty cols ${COLUMNS} rows ${ROWS}; exec ${words}`, "/dev/null"]);
+  const line = `stty cols ${COLUMNS} rows ${ROWS}; ${script.replace("%", words)}`;
+  const child = spawn("script", ["-qefc", line, "/dev/null"]);
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     output = (output + text).split(CLEAR).at(-1)!;

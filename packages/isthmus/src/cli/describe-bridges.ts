@@ -80,7 +80,7 @@ function rowOf(answer: BridgeAnswer): string[] {
     SHARED.configurations(answer),
     pool === undefined ? "none" : `${pool.name}, sees ${pool.size}`,
     nodesOf(answer),
-    pool?.clusters.every(({ seats }) => seats === 0) ? "no" : "yes",
+    bridge === undefined || pool?.clusters.every(({ seats }) => seats === 0) ? "no" : "yes",
   ];
 }
 

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isIsthmusError } from "@isthmus/wire";
 import { RouteRates } from "../../../console/routes.js";
@@ -47,11 +48,24 @@ export async function top({ url }: TopOptions): Promise<number> {
 /** Exits at once, even while a frozen bridge keeps us waiting. Node.js then restores the terminal's mode. */
 function watchKeys(): void {
   const { stdin } = process;
-  if (!stdin.isTTY) return;
+  if (!stdin.isTTY || isInBackground()) return;
   stdin.setRawMode(true).unref();
   stdin.on("data", (keys) => {
     // In raw mode, the terminal no longer sends this signal itself.
     if (keys.includes(CTRL_C)) process.kill(process.pid, "SIGINT");
     else if (keys.includes("q")) process.exit(EXIT.OK);
   });
+}
+
+/** A terminal stops a background process that changes its mode, as under `timeout`. Only Linux lets us find that out. */
+function isInBackground(): boolean {
+  try {
+    const stat = readFileSync("/proc/self/stat", "utf8");
+    const [_state, _parent, group, _session, _terminal, foreground] = stat
+      .slice(stat.lastIndexOf(")") + 2)
+      .split(" ");
+    return Number(foreground) > 0 && foreground !== group;
+  } catch {
+    return false;
+  }
 }
