@@ -1,7 +1,7 @@
 // The console in a real browser.
 import { atom, tuple } from "@isthmus/etf";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { startLiveBridge } from "./live-bridge.ts";
 import { firstScreen, LAPTOP, launchBrowser, PHONE, violations } from "./screens.ts";
 
@@ -63,6 +63,29 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   await denied.getByText("2 times").waitFor();
   expect(await page.locator(":focus").textContent()).toBe("Copied");
   expect(await nodes.count()).toBe(2);
+  expect(await violations(page)).toEqual([]);
+  expect(complaints).toEqual([]);
+  await page.context().close();
+});
+
+it("keeps an earlier denial below the services, where its route can still be copied", async () => {
+  const { page, complaints } = await open({ viewport: LAPTOP });
+  await expect(
+    live.clusters.node("shop2").call({ name: "reports", node: live.clusters.bridgeNode }, 1),
+  ).rejects.toThrow();
+  await page.locator("#problems article", { hasText: "reports" }).waitFor();
+  expect(await page.getByText("Earlier denials").isVisible()).toBe(false);
+
+  const status = live.clusters.bridge.status();
+  const denials = status.denials.map((one) => ({ ...one, secondsAgo: 3600 }));
+  const later = vi.spyOn(live.clusters.bridge, "status").mockReturnValue({ ...status, denials, causes: [] });
+  onTestFinished(() => later.mockRestore());
+
+  await page.getByText("last seen more than 5 minutes ago").click();
+  const card = page.locator("#earlier article", { hasText: "reports" });
+  await card.getByRole("button").click();
+  expect(await card.textContent()).toMatch(/name: reports.*Copied/s);
+  expect(await page.locator("#problems").textContent()).toBe("Nothing needs your attention.");
   expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);
   await page.context().close();

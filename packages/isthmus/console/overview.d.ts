@@ -43,5 +43,7 @@ export interface Overview {
   readonly at: number;
   readonly isReady: boolean;
   readonly problems: readonly Problem[];
+  /** The older denials since the last reload, newest first. They are no longer problems, so the views show them last. */
+  readonly earlier: readonly Problem[];
   readonly bridge: BridgeStatus | undefined;
 }

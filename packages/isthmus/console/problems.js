@@ -17,20 +17,32 @@ export function problemList(problems, copied) {
   const shown = unusual.filter(({ level }, at) => level === "outage" || at < MAX_OPEN);
   const more = unusual.slice(shown.length);
 
-  /** @type {(key: string, summary: string, inside: readonly Problem[]) => HTMLElement} */
-  const fold = (key, summary, inside) =>
-    h(
-      "details",
-      { class: "fold", "data-key": key },
-      h("summary", "", summary),
-      ...inside.map((one) => card(one, copied)),
-    );
   return [
     ...(unusual.length === 0 ? [h("p", "calm", "Nothing needs your attention.")] : []),
     ...shown.map((one) => card(one, copied)),
-    ...(more.length > 0 ? [fold("more", counted(more.length, "more problem"), more)] : []),
-    ...usual.map(({ id, title, folded = [] }) => fold(id, title, folded)),
+    ...(more.length > 0 ? [fold("more", counted(more.length, "more problem"), more, copied)] : []),
+    ...usual.map(({ id, title, folded = [] }) => fold(id, title, folded, copied)),
   ];
+}
+
+/**
+ * @param {readonly Problem[]} denials
+ * @param {string | undefined} copied
+ */
+export function earlierList(denials, copied) {
+  const summary = `${counted(denials.length, "cause")}, last seen more than 5 minutes ago`;
+  return denials.length === 0 ? [] : [fold("earlier", summary, denials, copied)];
+}
+
+/**
+ * @param {string} key
+ * @param {string} summary
+ * @param {readonly Problem[]} inside
+ * @param {string | undefined} copied
+ */
+function fold(key, summary, inside, copied) {
+  const cards = inside.map((one) => card(one, copied));
+  return h("details", { class: "fold", "data-key": key }, h("summary", "", summary), ...cards);
 }
 
 /**

@@ -1,6 +1,6 @@
 // Adds up the causes that several bridges report, and puts them into words.
 
-import type { BridgeStatus, Cause } from "@isthmus/bridge";
+import type { BridgeStatus, Cause, Denial } from "@isthmus/bridge";
 import { causeId, groupBy } from "@isthmus/bridge/internal";
 import type { Problem } from "../../console/overview.js";
 import { ago, counted, duration, firstFew, modulesOf, readable, sum, times } from "../../console/rates.js";
@@ -17,6 +17,13 @@ const LIMITS = new Map([
 ]);
 const FULL = "more than max_running";
 
+/** One of a bridge's latest denials, drops or failed calls. */
+type Latest = Omit<Cause, "id" | "kind" | "places" | "targets" | "nodes" | "outages" | "isFrequent"> & {
+  readonly kind: Exclude<Cause["kind"], "others">;
+  readonly node?: string | undefined;
+  readonly target: string;
+};
+
 /** A bridge before 0.9.0 reports only its latest failures, and cannot tell an outage. */
 export function causesOf({
   causes,
@@ -26,26 +33,44 @@ export function causesOf({
 }: BridgeStatus): readonly Cause[] {
   if (causes !== undefined) return causes;
 
-  const refused = [
-    ...denials.map((one) => ({ ...one, kind: one.forwarded ? "would deny" : "denied" }) as const),
-    ...drops.map((one) => ({ ...one, kind: "dropped" }) as const),
-  ].map((one) => ({ ...one, from: one.cluster, operations: [one.operation] }));
-  return [...refused, ...callProblems.map((one) => ({ ...one, operations: [] }))]
-    .filter(({ secondsAgo }) => secondsAgo < RECENT_SECONDS)
-    .map((one) => {
-      // Newer bridges report the place apart from the reason.
-      const [, reason = one.reason, place] = /^((?:error|exit) .*?) at (.*)$/.exec(one.reason ?? "") ?? [];
-      return {
-        ...one,
-        id: causeId({ ...one, reason }),
-        reason,
-        places: place === undefined ? [] : [place],
-        targets: [one.target],
-        nodes: one.node === undefined ? [] : [one.node],
-        outages: [],
-        isFrequent: false,
-      };
-    });
+  const latest = [
+    ...denials.map((one) => asLatest(one)),
+    ...drops.map((one) => asLatest(one, "dropped")),
+    ...callProblems.map((one) => ({ ...one, operations: [] })),
+  ];
+  return latest.filter(isRecent).map(asCause);
+}
+
+/** The denials that have not recurred for five minutes. Those of a nightly job are worth a look on the next morning. */
+export function earlierDenials({ denials = [] }: BridgeStatus): Cause[] {
+  const byId = groupBy(
+    denials.map((one) => asCause(asLatest(one))),
+    ({ id }) => [id],
+  );
+  return Array.from(byId.values(), addedUp).filter((cause) => !isRecent(cause));
+}
+
+function isRecent({ secondsAgo }: Pick<Cause, "secondsAgo">): boolean {
+  return secondsAgo < RECENT_SECONDS;
+}
+
+function asLatest(denial: Denial, kind: Latest["kind"] = denial.forwarded ? "would deny" : "denied"): Latest {
+  return { ...denial, kind, from: denial.cluster, operations: [denial.operation] };
+}
+
+function asCause(one: Latest): Cause {
+  // Newer bridges report the place apart from the reason.
+  const [, reason = one.reason, place] = /^((?:error|exit) .*?) at (.*)$/.exec(one.reason ?? "") ?? [];
+  return {
+    ...one,
+    id: causeId({ ...one, reason }),
+    reason,
+    places: place === undefined ? [] : [place],
+    targets: [one.target],
+    nodes: one.node === undefined ? [] : [one.node],
+    outages: [],
+    isFrequent: false,
+  };
 }
 
 /** Adds up several reports of one cause. */

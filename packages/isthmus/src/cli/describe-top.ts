@@ -31,7 +31,7 @@ export function describeTop(
   routes: readonly Route[],
   screen: Screen = UNLIMITED,
 ): string {
-  const { version, state, isReady, problems, bridge } = overview;
+  const { version, state, isReady, problems, earlier, bridge } = overview;
   const { columns, rows } = screen;
   const pool = (bridge?.pool?.size ?? 0) > 1 ? `, 1 of ${bridge!.pool!.size} bridges` : "";
   const lines = [
@@ -59,6 +59,14 @@ export function describeTop(
       ...describePool(bridge),
     );
   }
+
+  const rowsLeft = rows - lines.length - 2;
+  if (earlier.length > 0 && rowsLeft > 0)
+    lines.push(
+      "",
+      "earlier denials",
+      ...fitProblems(earlier, { columns, rows: rowsLeft }, "which the console lists"),
+    );
   return lines
     .slice(0, rows)
     .map((line) => cut(printable(line), columns))

@@ -11,8 +11,12 @@ export interface Screen {
   readonly rows: number;
 }
 
-/** @returns escaped lines */
-export function fitProblems(problems: readonly Problem[], { columns, rows }: Screen): string[] {
+/** @param elsewhere says where to find the problems that do not fit @returns escaped lines */
+export function fitProblems(
+  problems: readonly Problem[],
+  { columns, rows }: Screen,
+  elsewhere = "which isthmus status lists",
+): string[] {
   const shown: string[][] = [];
   // One row is kept to say how many problems are left out.
   const room = (count: number): number => rows - shown.flat().length - (count < problems.length ? 1 : 0);
@@ -36,10 +40,7 @@ export function fitProblems(problems: readonly Problem[], { columns, rows }: Scr
   }
 
   const more = problems.length - shown.length;
-  return [
-    ...shown.flat(),
-    ...(more > 0 ? [`and ${counted(more, "more problem")}, which isthmus status lists`] : []),
-  ];
+  return [...shown.flat(), ...(more > 0 ? [`and ${counted(more, "more problem")}, ${elsewhere}`] : [])];
 }
 
 /** A problem in three lengths. Even the shortest has the functions and the start of the cause. */
