@@ -35,10 +35,8 @@ afterAll(async () => {
 });
 
 async function status(bridges: number): Promise<string[]> {
-  const terminal = inTerminal(
-    "status",
-    ...company.bridges.slice(0, bridges).flatMap(({ url }) => ["--url", url]),
-  );
+  const urls = company.bridges.slice(0, bridges).flatMap(({ url }) => ["--url", url]);
+  const terminal = inTerminal(["status", ...urls]);
   await terminal.ended;
   return terminal.rows();
 }
@@ -87,7 +85,9 @@ it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
   await expectNoOutageDuring(sleep(40_000));
   await inspect("healthy");
 
-  expect((await status(3)).length).toBeLessThanOrEqual(10);
+  const summary = await status(3);
+  expect(summary.filter((row) => / ready /.test(row))).toHaveLength(3);
+  expect(summary.length).toBeLessThanOrEqual(10);
   expect(await page.locator("#state").textContent()).toBe("Ready");
   expect(await VIEWS.console()).toContain("1 of 3 bridges");
   for (const route of ["Billing.Api", "Billing.Invoices", "Stock.Api", "Accounts.Api", "Accounts.Mail"]) {
