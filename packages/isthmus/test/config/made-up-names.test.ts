@@ -75,7 +75,7 @@ const INSTANCES = { admin: { listen: { port: `\${PORT:-4390}` } } };
 
 it.each([
   [{}, /Put \$\{PORT:-4390\} before the @, or remove node/],
-  [{ clients: true }, /before the @\.$/],
+  [{ clients: true }, /before the @\. If each bridge has a file of its own, accept this warning\.$/],
 ])("warns of a name that all instances would share: %j", async (shop, advice) => {
   const { warnings } = await parse(INSTANCES, { node: "bridge@10.0.0.5", ...shop });
   expect(warnings).toContainEqual(

@@ -122,7 +122,6 @@ describe("the dates of a certificate", () => {
     try {
       expect(await warningsOf(chain)).toEqual([
         `clusters.shop.tls.certificate has a CA in its chain that expired on ${day}, so peers refuse the bridge. Renew it.`,
-        `clusters.shop.tls.ca has the CA of the bridge's certificate, which expired on ${day}, so peers refuse the bridge. Renew it.`,
       ]);
       expect(await warningsOf("{ certificate: node.pem, key: node.key, ca: [short.pem, ca.pem] }")).toEqual([
         `clusters.shop.tls.ca[0] expired on ${day}, so the bridge refuses the peers that this CA has signed. Renew it.`,
