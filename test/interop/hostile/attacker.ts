@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { Cookie, HIDDEN_FULL, runInitiator } from "@isthmus/dist-handshake";
 import { encode, type Term } from "@isthmus/etf";
 
@@ -28,6 +29,7 @@ export interface Attacker {
 }
 
 export const ATTACKER_CREATION = 66;
+const FRAMES_PER_TURN = 1000;
 
 /** Opens a TCP connection and says nothing. */
 export async function rawSocket(port: number): Promise<Socket> {
@@ -48,6 +50,7 @@ export async function attack(options: AttackerOptions): Promise<Attacker> {
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.on("data", () => undefined);
   socket.resume();
+  let frames = 0;
   const attacker: Attacker = {
     name,
     creation: ATTACKER_CREATION,
@@ -57,6 +60,8 @@ export async function attack(options: AttackerOptions): Promise<Attacker> {
       return !socket.destroyed && socket.writable;
     },
     async frame(...parts) {
+      // The victim runs in this process, and the kernel takes megabytes of tiny frames before a write has to wait.
+      if (++frames % FRAMES_PER_TURN === 0) await setImmediate();
       if (!attacker.open) return false;
       if (!socket.write(framed(...parts))) {
         await Promise.race([once(socket, "drain").catch(() => undefined), closed]);
