@@ -77,14 +77,14 @@ it("keeps an earlier denial below the services, where its route can still be cop
   expect(await page.getByText("Earlier denials").isVisible()).toBe(false);
 
   const status = live.clusters.bridge.status();
-  const denials = status.denials.map((one) => ({ ...one, secondsAgo: 3600 }));
+  const denials = status.denials.map((one) => ({ ...one, secondsAgo: 9 * 3600 }));
   const later = vi.spyOn(live.clusters.bridge, "status").mockReturnValue({ ...status, denials, causes: [] });
   onTestFinished(() => later.mockRestore());
 
   await page.getByText("last seen more than 5 minutes ago").click();
   const card = page.locator("#earlier article", { hasText: "reports" });
   await card.getByRole("button").click();
-  expect(await card.textContent()).toMatch(/name: reports.*Copied/s);
+  expect(await card.textContent()).toMatch(/name: reports.*Copied.*9 h ago/s);
   expect(await page.locator("#problems").textContent()).toBe("Nothing needs your attention.");
   expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);

@@ -43,7 +43,7 @@ export interface Overview {
   readonly at: number;
   readonly isReady: boolean;
   readonly problems: readonly Problem[];
-  /** The older denials since the last reload, newest first. They are no longer problems, so the views show them last. */
+  /** The older denials since the last reload, newest first. They are no longer problems, so the views show them further down. */
   readonly earlier: readonly Problem[];
   readonly bridge: BridgeStatus | undefined;
 }
