@@ -9,7 +9,7 @@
 
 import type { Traffic } from "../traffic/traffic.ts";
 
-/** A call that takes this long is probably waiting rather than working. */
+/** An answer that takes this long counts as late. */
 export const LONG_CALL_MS = 5000;
 /** A function can be a long poll while its late answers outnumber its quick ones by this many. */
 const MIN_LEAD = 5;

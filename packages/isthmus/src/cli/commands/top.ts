@@ -57,7 +57,10 @@ function watchKeys(): void {
   });
 }
 
-/** A terminal stops a background process that changes its mode, as under `timeout`. Only Linux lets us find that out. */
+/**
+ * `timeout` runs us in a background process group, and the kernel stops such a process when it turns on raw mode.
+ * Without Linux's /proc, we assume that we are in the foreground.
+ */
 function isInBackground(): boolean {
   try {
     const stat = readFileSync("/proc/self/stat", "utf8");
