@@ -105,6 +105,17 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     });
     // The second bridge is scraped later.
     check([serving("1x5 0x25"), serving("1x6 0x24")], { [ever]: unserved });
+
+    // A pool with another name has the same target labels, and only one of its bridges has lost the function.
+    const inOtherPool = (values: string) => ({
+      [ROUTE]: "_x30",
+      [ROUTE.replace("default", "other")]: values,
+      [nodes]: values,
+    });
+    for (const lost of ["0x30", "1x18 0x12"])
+      check([serving("0x30"), inOtherPool(lost), inOtherPool("1x30")], {
+        [FIRING]: { ...unserved, ...warning },
+      });
   });
 
   it("open the dashboard with the share of successful calls, and the denials", () => {
