@@ -167,9 +167,9 @@ function explainCalls({ kind, reason = "", targets, places, ms }: Cause): string
   return [text];
 }
 
-function explainDenial({ targets: [target = ""], rule, reason }: Cause): string {
+function explainDenial({ targets: [target = ""], rule, reason, secondsAgo }: Cause): string {
   if (reason === FULL)
-    return `${rule} is at its max_running. Before you raise that limit, look for a slow or hanging function of that route.`;
+    return `${rule} ${isRecent({ secondsAgo }) ? "is" : "was"} at its max_running. Before you raise that limit, look for a slow or hanging function of that route.`;
   if (reason !== undefined)
     return LIMITS.has(reason)
       ? `It exceeds the ${LIMITS.get(reason)} of ${rule}. Raise that limit, or send less.`
@@ -180,8 +180,8 @@ function explainDenial({ targets: [target = ""], rule, reason }: Cause): string 
 }
 
 /** The function that `max_running` has refused is often not the one that fills the route. */
-function explainFullRoute({ rule, reason }: Cause, { targets, traffic }: BridgeStatus): string[] {
-  if (reason !== FULL) return [];
+function explainFullRoute({ rule, reason, secondsAgo }: Cause, { targets, traffic }: BridgeStatus): string[] {
+  if (reason !== FULL || !isRecent({ secondsAgo })) return [];
 
   const byName = groupBy(traffic, ({ name }) => [name]);
   const functions = targets
