@@ -45,6 +45,8 @@ describe("a function's failure", () => {
     ['<<"secret">>', "error"],
     ["#{'__struct__' => 'Elixir.Listed'}", "error"],
     [KEY_ERROR, BUILT],
+    // Elixir 1.20 treats a struct as an exception whatever the value of this field is.
+    [KEY_ERROR.replace("=> true", "=> false"), BUILT],
     [exception("RuntimeError", "Secret"), exception("RuntimeError", "RuntimeError")],
     [exception("Listed"), exception("Listed")],
   ];
