@@ -463,7 +463,7 @@ export class Runtime implements ProcessHost {
     if (this.registry.relations.count(peer) < limit) return;
     throw coreError(
       "RELATION_LIMIT",
-      `${peer.text} has reached the limit of ${limit} links and monitors with this node. Raise maxRelationsPerNode if you expect that many.`,
+      `${peer.text} has reached the limit of ${limit} links and monitors with this node. Outside a bridge, you can raise maxRelationsPerNode.`,
       { context: { node: peer.text, limit } },
     );
   }
