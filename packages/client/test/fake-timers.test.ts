@@ -1,3 +1,4 @@
+import { startPhoenixPubSub } from "@isthmus/core";
 import { discoverNodes } from "@isthmus/strategies";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { startFake } from "./cluster.ts";
@@ -21,6 +22,19 @@ it("keeps the connection while a test skips an hour", async () => {
   expect(await answer).toBe(42);
   expect(client.status().lostConnections).toBe(0);
   vi.runAllTimers();
+});
+
+it("keeps receiving a long series of events", async () => {
+  const { fake, open } = await startFake();
+  const pubSub = startPhoenixPubSub(fake, { name: "MyApp.PubSub" });
+  const events = (await open()).subscribe("MyApp.PubSub", "orders");
+  await events.ready();
+
+  // A connection pauses briefly between the messages of a one-way stream.
+  for (let id = 0; id < 100; id++) {
+    pubSub.broadcast("orders", id);
+    expect((await events.next()).value).toBe(id);
+  }
 });
 
 it("drains a client that has a worker", async () => {

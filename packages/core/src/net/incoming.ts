@@ -1,5 +1,6 @@
 import { Reference } from "@isthmus/etf";
 import { FrameSplitter, OVERSIZED_HEAD_BYTES } from "@isthmus/wire";
+import { realTime } from "@isthmus/wire/internal";
 import { FrameReader } from "../channel/frame-reader.ts";
 import { SIGNAL } from "../channel/opcodes.ts";
 import type { Signal } from "../channel/signal.ts";
@@ -144,7 +145,7 @@ export class Incoming {
     if (gatherMs === 0 || this.#signals === 0 || !oneWay.received(length)) return;
     if (connection.closeReason !== undefined) return;
     this.pause();
-    setTimeout(() => this.resume(), gatherMs);
+    realTime.setTimeout(() => this.resume(), gatherMs);
   }
 
   #frame(bytes: Buffer, start: number, end: number): void {

@@ -19,6 +19,7 @@
 //   `start` plus the size of its chunk. The connection with the earliest `due` reads next. So small chunks overtake
 //   large chunks. A large chunk cannot starve, because virtual time keeps advancing.
 
+import { performance } from "node:perf_hooks";
 import { endWork, isTurnOver, runInTurns, startWork, TURN_MS } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "../channel/fragments.ts";
 

@@ -1,6 +1,7 @@
 import { type Duplex, duplexPair } from "node:stream";
 import { HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
 import { atom, Reference } from "@isthmus/etf";
+import { realTime } from "@isthmus/wire/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type SignalWriter, TermBody } from "../../src/channel/index.ts";
 import { Connection, DEFAULT_CONNECTION_LIMITS } from "../../src/net/connection.ts";
@@ -15,6 +16,8 @@ describe("a connection with gatherMs", () => {
 
   beforeEach(async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    vi.spyOn(realTime, "setTimeout").mockImplementation(setTimeout);
+    vi.spyOn(realTime, "clearTimeout").mockImplementation(clearTimeout);
     seen = 0;
     message = await bytesOf((signals) => signals.send(leftPid(1), rightPid(2), numbers));
     const pair = duplexPair();
@@ -24,6 +27,7 @@ describe("a connection with gatherMs", () => {
     receiver.start(Buffer.alloc(0));
   });
   afterEach(() => {
+    vi.restoreAllMocks();
     vi.useRealTimers();
     wire.destroy();
   });
