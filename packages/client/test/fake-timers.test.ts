@@ -1,5 +1,7 @@
-import { startPhoenixPubSub } from "@isthmus/core";
+import { performance } from "node:perf_hooks";
+import { PHOENIX_PUBSUB_SCOPE, startPg, startPhoenixPubSub } from "@isthmus/core";
 import { discoverNodes } from "@isthmus/strategies";
+import { TURN_MS } from "@isthmus/wire/internal";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { startFake } from "./cluster.ts";
 
@@ -35,6 +37,25 @@ it("keeps receiving a long series of events", async () => {
     pubSub.broadcast("orders", id);
     expect((await events.next()).value).toBe(id);
   }
+});
+
+it("has joined a test node's groups after ready(), even on a slow machine", { tags: ["long"] }, async () => {
+  const { fake, open } = await startFake();
+  const pg = startPg(fake, { scope: PHOENIX_PUBSUB_SCOPE });
+  startPhoenixPubSub(fake, { name: "First.PubSub", pg });
+  const { groups } = startPhoenixPubSub(fake, { name: "Second.PubSub", pg, poolSize: 64 });
+  const client = await open();
+  await client.subscribe("First.PubSub", "orders").ready();
+  // Each step of work now uses up its turn, so the client needs many turns to announce its groups.
+  const now = performance.now.bind(performance);
+  using _slow = vi.spyOn(performance, "now").mockImplementation(() => {
+    const end = now() + TURN_MS;
+    while (now() < end);
+    return now();
+  });
+
+  await client.subscribe("Second.PubSub", "orders").ready();
+  expect(pg.members(groups.at(-1)).map(({ node }) => node.text)).toContain(client.node.name);
 });
 
 it("drains a client that has a worker", async () => {
