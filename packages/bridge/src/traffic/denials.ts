@@ -20,6 +20,8 @@ export interface DenialCount {
 
 /** How many different denials are remembered for each sending cluster. */
 const MAX_RECENT = 50;
+/** The sender chooses the names in a denial, which can make it 25 KB long. So their total length is limited too. */
+const MAX_CHARACTERS = 75_000;
 
 /** Counts denied signals, and remembers the most recent denials. */
 export class Denials {
@@ -54,8 +56,8 @@ export class Denials {
     const { node, mirror, to, operation, target, rule, reason } = record;
     const kind = JSON.stringify([node, mirror, to, operation, target, rule, reason]);
     const known = recent.get(kind);
-    if (known === undefined && recent.size >= MAX_RECENT) recent.delete(nextToEvict(recent, node));
     recent.delete(kind);
+    while (known === undefined && !hasRoom(recent, kind)) recent.delete(nextToEvict(recent, node));
     recent.set(kind, { record, count: (known?.count ?? 0) + 1, last: this.#clock.now() });
   }
 
@@ -76,6 +78,12 @@ export class Denials {
       .sort((a, b) => b.last - a.last)
       .map(({ record, count, last }) => ({ ...record, count, secondsAgo: Math.floor((now - last) / 1000) }));
   }
+}
+
+function hasRoom(recent: ReadonlyMap<string, unknown>, kind: string): boolean {
+  let characters = kind.length;
+  for (const other of recent.keys()) characters += other.length;
+  return recent.size === 0 || (recent.size < MAX_RECENT && characters <= MAX_CHARACTERS);
 }
 
 /**

@@ -4,40 +4,7 @@
 // the share of failures from that moment until now. So no fixed period has to suit every function: a busy function's
 // outage shows within a second, and a quiet function has five minutes to collect its five failures.
 
-/** One call or message that went wrong. */
-export interface Occurrence {
-  readonly kind: "failed" | "abandoned" | "slow" | "denied" | "dropped" | "would deny";
-  /** The calling cluster. */
-  readonly from: string;
-  readonly to?: string | undefined;
-  /** The function or the registered name. */
-  readonly target: string;
-  /** The node that a call went to, or that sent a denied or dropped signal. */
-  readonly node?: string | undefined;
-  readonly operation?: string | undefined;
-  readonly rule?: string | undefined;
-  readonly reason?: string | undefined;
-  /** Where a function has raised. */
-  readonly place?: string | undefined;
-  readonly ms?: number | undefined;
-}
-
-/** The occurrences of one cause. */
-export class Tally {
-  /** Undefined for the causes that had no room. */
-  readonly cause: string | undefined;
-  last: Occurrence;
-  lastAt = Number.NEGATIVE_INFINITY;
-  count = 0;
-  readonly targets = new RecentNames();
-  readonly nodes = new RecentNames();
-  readonly places = new RecentNames();
-
-  constructor(cause: string | undefined, first: Occurrence) {
-    this.cause = cause;
-    this.last = first;
-  }
-}
+import { type Occurrence, RECENT_MS, Tally } from "./tally.ts";
 
 /** The failures of a few seconds, which expire together. */
 interface Slice {
@@ -48,12 +15,10 @@ interface Slice {
   readonly counts: Map<Tally, number>;
 }
 
-export const RECENT_MS = 300_000;
 export const MIN_FAILURES = 5;
 const SLICE_MS = 5000;
 /** Callers and failures choose the names and reasons, so their number is bounded. */
 const MAX_TALLIES = 30;
-const MAX_NAMES = 100;
 /** `IsthmusCallsFail` has the same threshold. */
 const FREQUENT_SHARE = 0.05;
 /** An outage ends early once four in five calls have succeeded for this long, if there were enough calls to tell. */
@@ -63,7 +28,7 @@ const MAX_MAIN_CAUSES = 3;
 
 export class RecentFailures {
   readonly #successes: () => number;
-  readonly #tallies = new Map<string, Tally>();
+  readonly #tallies: Tally[] = [];
   #others: Tally | undefined;
   /** Oldest first. */
   readonly #slices: Slice[] = [];
@@ -73,23 +38,22 @@ export class RecentFailures {
     this.#successes = successes;
   }
 
-  add(cause: string, occurrence: Occurrence, now: number): void {
+  /** @param create makes the tally of a cause that is new here. @returns false if it could not */
+  add(cause: string, occurrence: Occurrence, now: number, create: () => Tally | undefined): boolean {
     const slice = this.#sliceAt(now);
-    const key = `${occurrence.operation} ${cause}`;
-    let tally = this.#tallies.get(key);
+    let tally = this.#tallies.find(
+      (one) => one.cause === cause && one.last.operation === occurrence.operation,
+    );
     if (tally === undefined) {
-      if (this.#tallies.size >= MAX_TALLIES) this.#makeRoom(occurrence.node);
-      tally = new Tally(cause, occurrence);
-      this.#tallies.set(key, tally);
+      tally = create();
+      if (tally === undefined) return false;
+      if (this.#tallies.length >= MAX_TALLIES) this.#makeRoom(occurrence.node);
+      this.#tallies.push(tally);
     }
 
-    tally.last = occurrence;
-    tally.lastAt = now;
-    tally.count++;
-    tally.targets.add(occurrence.target, now);
-    tally.nodes.add(occurrence.node, now);
-    tally.places.add(occurrence.place, now);
+    tally.add(occurrence, now);
     increase(slice.counts, tally, 1);
+    return true;
   }
 
   /** Forgets what has expired, and returns the rest. */
@@ -97,11 +61,11 @@ export class RecentFailures {
     while (this.#slices[0] !== undefined && now - this.#slices[0].lastAt >= RECENT_MS)
       for (const [tally, count] of this.#slices.shift()!.counts) tally.count -= count;
     this.forget(({ lastAt }) => now - lastAt >= RECENT_MS);
-    return [...this.#tallies.values(), ...(this.#others ? [this.#others] : [])];
+    return [...this.#tallies, ...(this.#others ? [this.#others] : [])];
   }
 
   forget(isObsolete: (tally: Tally) => boolean): void {
-    for (const [key, tally] of this.#tallies) if (isObsolete(tally)) this.#remove(key, tally);
+    for (const tally of this.#tallies.filter(isObsolete)) this.#remove(tally);
     if (this.#others === undefined || !isObsolete(this.#others)) return;
     for (const { counts } of this.#slices) counts.delete(this.#others);
     this.#others = undefined;
@@ -158,23 +122,25 @@ export class RecentFailures {
   /** Moves the rarest cause to the others. In a tie, a node that makes up names displaces its own. */
   #makeRoom(node: string | undefined): void {
     const weight = ({ count, last }: Tally): number => (last.node === node ? count - 0.5 : count);
-    const [key, rarest] = [...this.#tallies].reduce((a, b) => (weight(b[1]) < weight(a[1]) ? b : a));
+    const rarest = this.#tallies.reduce((a, b) => (weight(b) < weight(a) ? b : a));
 
     // A denied call is counted by its request, and not again by its monitor.
     if (rarest.last.operation !== "monitor") this.#addToOthers(rarest);
-    this.#remove(key, rarest);
+    this.#remove(rarest);
   }
 
   #addToOthers(rarest: Tally): void {
-    this.#others ??= new Tally(undefined, rarest.last);
+    // Its reason has no room in the budget any more.
+    this.#others ??= new Tally(undefined, { ...rarest.last, reason: undefined }, rarest.budgets);
     this.#others.count += rarest.count;
     this.#others.lastAt = Math.max(this.#others.lastAt, rarest.lastAt);
     for (const { counts } of this.#slices)
       if (counts.has(rarest)) increase(counts, this.#others, counts.get(rarest)!);
   }
 
-  #remove(key: string, tally: Tally): void {
-    this.#tallies.delete(key);
+  #remove(tally: Tally): void {
+    this.#tallies.splice(this.#tallies.indexOf(tally), 1);
+    tally.release();
     for (const { counts } of this.#slices) counts.delete(tally);
   }
 }
@@ -190,19 +156,4 @@ function mainCauses(counts: ReadonlyMap<Tally, number>): Tally[] {
 
 function increase(counts: Map<Tally, number>, tally: Tally, by: number): void {
   counts.set(tally, (counts.get(tally) ?? 0) + by);
-}
-
-/** The names that were seen in the last five minutes, in the order of their first appearance. */
-class RecentNames {
-  readonly #seenAt = new Map<string, number>();
-
-  add(name: string | undefined, now: number): void {
-    if (name === undefined) return;
-    this.#seenAt.set(name, now);
-    if (this.#seenAt.size > MAX_NAMES) this.#seenAt.delete(this.#seenAt.keys().next().value!);
-  }
-
-  list(now: number): string[] {
-    return [...this.#seenAt].filter(([, at]) => now - at < RECENT_MS).map(([name]) => name);
-  }
 }

@@ -1,0 +1,119 @@
+import type { TextBudget } from "./text-budget.ts";
+
+/** One call or message that went wrong. */
+export interface Occurrence {
+  readonly kind: "failed" | "abandoned" | "slow" | "denied" | "dropped" | "would deny";
+  /** The calling cluster. */
+  readonly from: string;
+  readonly to?: string | undefined;
+  /** The function or the registered name. */
+  readonly target: string;
+  /** The node that a call went to, or that sent a denied or dropped signal. */
+  readonly node?: string | undefined;
+  readonly operation?: string | undefined;
+  readonly rule?: string | undefined;
+  readonly reason?: string | undefined;
+  /** Where a function has raised. */
+  readonly place?: string | undefined;
+  readonly ms?: number | undefined;
+}
+
+/** The room for the texts that one cluster has chosen. Long lists of names must not displace the causes. */
+export interface Budgets {
+  readonly causes: TextBudget;
+  readonly names: TextBudget;
+}
+
+export const RECENT_MS = 300_000;
+const MAX_NAMES = 100;
+
+/** The occurrences of one cause. */
+export class Tally {
+  /** Undefined for the causes that had no room. */
+  readonly cause: string | undefined;
+  last: Occurrence;
+  lastAt = Number.NEGATIVE_INFINITY;
+  count = 0;
+  readonly targets: RecentNames;
+  readonly nodes: RecentNames;
+  readonly places: RecentNames;
+  readonly budgets: Budgets;
+  readonly #held: string[];
+
+  /** @param held the texts for which the tally has taken room in the budget of causes */
+  constructor(cause: string | undefined, first: Occurrence, budgets: Budgets, held: string[] = []) {
+    this.cause = cause;
+    this.last = first;
+    this.budgets = budgets;
+    this.#held = held;
+    this.targets = new RecentNames(budgets.names);
+    this.nodes = new RecentNames(budgets.names);
+    this.places = new RecentNames(budgets.names);
+  }
+
+  /** @returns undefined if the budget has no room for another cause */
+  static withinBudget(cause: string, first: Occurrence, budgets: Budgets): Tally | undefined {
+    const { causes } = budgets;
+    // Without a reason, only the file and the functions' own limits decide how many causes there are.
+    if (first.reason === undefined) return new Tally(cause, first, budgets);
+    if (!causes.keep(cause, first.reason)) return undefined;
+    return new Tally(causes.copyOf(cause), first, budgets, [
+      causes.copyOf(cause),
+      causes.copyOf(first.reason),
+    ]);
+  }
+
+  add(occurrence: Occurrence, now: number): void {
+    const { reason, target, node, place } = occurrence;
+    this.last = { ...occurrence, reason: reason && this.budgets.causes.copyOf(reason) };
+    this.lastAt = now;
+    this.count++;
+    this.targets.add(target, now);
+    this.nodes.add(node, now);
+    this.places.add(place, now);
+  }
+
+  /** Gives its room in the budgets back. */
+  release(): void {
+    if (this.#held.length > 0) this.budgets.causes.release(...this.#held);
+    for (const names of [this.targets, this.nodes, this.places]) names.release();
+  }
+}
+
+/**
+ * The names that were seen in the last five minutes, in the order of their first appearance. A name for which the
+ * budget has no room is kept only until the next such name comes, so a list is never empty for lack of room.
+ */
+class RecentNames {
+  readonly #budget: TextBudget;
+  #seenAt: Map<string, number> | undefined;
+  #extra: readonly [name: string, seenAt: number] | undefined;
+
+  constructor(budget: TextBudget) {
+    this.#budget = budget;
+  }
+
+  add(name: string | undefined, now: number): void {
+    if (name === undefined) return;
+    if (!this.#seenAt?.has(name) && !this.#budget.keep(name)) {
+      this.#extra = [name, now];
+      return;
+    }
+
+    this.#seenAt ??= new Map();
+    this.#seenAt.set(this.#budget.copyOf(name), now);
+    if (this.#seenAt.size <= MAX_NAMES) return;
+    const oldest = this.#seenAt.keys().next().value!;
+    this.#seenAt.delete(oldest);
+    this.#budget.release(oldest);
+  }
+
+  list(now: number): string[] {
+    const all = [...(this.#seenAt ?? []), ...(this.#extra ? [this.#extra] : [])];
+    return all.filter(([, at]) => now - at < RECENT_MS).map(([name]) => name);
+  }
+
+  release(): void {
+    for (const name of this.#seenAt?.keys() ?? []) this.#budget.release(name);
+  }
+}
