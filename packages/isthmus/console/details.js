@@ -2,7 +2,7 @@
 
 /** @import { BridgeStatus, ClusterStatus, SlowCall } from "@isthmus/bridge" */
 import { h } from "./dom.js";
-import { broadcastNotes, counted, duration, poolNote, readable, sharedGroups, size } from "./rates.js";
+import { broadcastNotes, counted, duration, poolNote, readable, sharedGroups, size } from "./words.js";
 
 /** Longer lists are truncated, after sorting nodes with a problem to the top. */
 const MAX_NODES = 15;

@@ -1,5 +1,5 @@
 // Builds and updates the page. Names of nodes and processes come from peers, so all text is set as text, never as markup.
-import { legible } from "./rates.js";
+import { legible } from "./words.js";
 
 /** @typedef {Node | string | false | undefined} Child */
 /** @typedef {string | Record<string, string | number | boolean>} Attributes a string is the class */

@@ -5,8 +5,8 @@
 /** @import { Route } from "./routes.js" */
 import { nodesOf } from "./details.js";
 import { shape } from "./dom.js";
-import { counted, short, sum } from "./rates.js";
 import { grouped } from "./routes.js";
+import { counted, short, sum } from "./words.js";
 
 /** @typedef {{ x: number, y: number }} Point */
 

@@ -2,7 +2,7 @@
 
 /** @import { Problem } from "./overview.js" */
 import { h } from "./dom.js";
-import { counted, headingOf } from "./rates.js";
+import { counted, headingOf } from "./words.js";
 
 /** Every outage is shown. Other problems fill the list up to this length, and the rest opens on a click. */
 const MAX_OPEN = 4;

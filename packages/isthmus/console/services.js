@@ -3,7 +3,7 @@
 /** @import { Figures, Route, RouteNode } from "./routes.js" */
 /** @import { Child } from "./dom.js" */
 import { h, shape } from "./dom.js";
-import { counted, duration, percent, readable, short, size } from "./rates.js";
+import { counted, duration, percent, readable, short, size } from "./words.js";
 
 /** `IsthmusCallsFail` has the same threshold. */
 const POOR_SUCCESS = 0.95;
