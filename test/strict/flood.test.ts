@@ -77,7 +77,7 @@ it.each(isNightly ? ["long", "short"] : ["long"])(
     await flood(kind, WARM_UP, CALLS);
 
     expect((await liveHeap(bridge)) - before).toBeLessThan(30_000_000);
-    const { denied, causes, denials } = JSON.parse((await bridge.get("/status")).text);
+    const { denied, causes, denials } = JSON.parse((await bridge.get("/status")).text).bridge;
     expect(denied).toBe(CALLS);
     expect(JSON.stringify([causes, denials]).length).toBeLessThan(500_000);
   },
