@@ -46,9 +46,9 @@ describe("jobs", () => {
     runInTurns("a", { ...job(order, "slow", 3, 0), waits: () => isSlow });
     runInTurns("a", job(order, "fast", 1, 0));
     runInTurns("b", job(order, "other", 1, 0));
-    await vi.waitFor(() => expect(order).toEqual(["fast", "other"]));
+    await expect.poll(() => order).toEqual(["fast", "other"]);
     isSlow = false;
-    await vi.waitFor(() => expect(order).toEqual(["fast", "other", "slow", "slow", "slow"]));
+    await expect.poll(() => order).toEqual(["fast", "other", "slow", "slow", "slow"]);
   });
 
   it("may be started by other jobs", async () => {
@@ -60,7 +60,7 @@ describe("jobs", () => {
         return order.push("first") > 0;
       },
     });
-    await vi.waitFor(() => expect(order).toEqual(["first", "second"]));
+    await expect.poll(() => order).toEqual(["first", "second"]);
   });
 });
 

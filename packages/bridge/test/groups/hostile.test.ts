@@ -1,7 +1,7 @@
 import { type PgScope, startPg } from "@isthmus/core";
 import { atom, NativeRecord, type Term, tuple } from "@isthmus/etf";
 import { silentLogger } from "@isthmus/wire";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import type { GroupOptions } from "../../src/index.ts";
 import { startTwoClusters, type TwoClusters } from "../router/two-clusters.ts";
 
@@ -27,10 +27,10 @@ it("does not export groups whose names are undecodable or contain pids, but expo
   billing.join(room(new NativeRecord(a, a, [a], [1], { exported: true })), member);
   billing.join(room(member.pid), member);
   billing.join(room(7), member);
-  await vi.waitFor(() => expect(shop.groups()).toEqual([room(7)]));
+  await expect.poll(() => shop.groups()).toEqual([room(7)]);
   billing.join(room(two.orders.pid), member);
   billing.join(atom("prices"), member);
-  await vi.waitFor(() => expect(shop.groups()).toEqual([room(7), atom("prices")]));
+  await expect.poll(() => shop.groups()).toEqual([room(7), atom("prices")]);
 });
 
 it("limits a node's members in a named group, and so the copies of each broadcast", async () => {
@@ -40,10 +40,10 @@ it("limits a node's members in a named group, and so the copies of each broadcas
   const got: Term[] = [];
   const member = billing1.spawn({ onMessage: (message) => void got.push(message) });
   billing.join(prices, Array(1000).fill(member));
-  await vi.waitFor(() => expect(shop.members(prices).length).toBe(1));
+  await expect.poll(() => shop.members(prices).length).toBe(1);
   const sender = shop1.spawn();
   for (const word of ["one", "two"]) sender.send(shop.members(prices)[0]!, atom(word));
-  await vi.waitFor(() => expect(got).toContain(atom("two")));
+  await expect.poll(() => got).toContain(atom("two"));
   await two.settled();
   expect(got.length).toBe(8);
   expect(two.clusters.bridge.status().groups).toMatchObject([{ members: 4, leftOut: 996 }]);

@@ -112,5 +112,5 @@ it("retained messages stay intact while connections that pause and close share t
       expect(bytes.every((byte) => byte === n * 4 + i)).toBe(true);
     }
   for (const [from] of ends) from.destroy();
-  await vi.waitFor(() => expect(closed.map(({ code }) => code)).toEqual(ends.map(() => "CONNECTION_CLOSED")));
+  await expect.poll(() => closed.map(({ code }) => code)).toEqual(ends.map(() => "CONNECTION_CLOSED"));
 });

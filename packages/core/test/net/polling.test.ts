@@ -19,7 +19,7 @@ async function pollsAfterMessage(): Promise<[number, number]> {
   const polled = (): number => immediate.mock.calls.filter(([run]) => run.name === "poll").length;
   const { left, seenRight } = connectedPair(HIDDEN_PASS_THROUGH);
   left.signals.send(leftPid(1), rightPid(2), new TermBody().of(1));
-  await vi.waitFor(() => expect(seenRight.signals).toHaveLength(1));
+  await expect.poll(() => seenRight.signals).toHaveLength(1);
   const turns = async (): Promise<void> => {
     for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
   };
