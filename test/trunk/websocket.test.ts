@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { startCuttingProxy } from "../support/cutting-proxy.ts";
 import { Ledger } from "../support/ledger.ts";
+import { isNightly } from "../support/nightly.ts";
 import { ending, SECRET, startNorth, startSouth, WebSocket } from "../support/sites.ts";
 
 /** Writes records, as far as the stream takes them, until it is stopped: those of a turn together, like a bridge. */
@@ -18,10 +19,10 @@ async function feed(ledger: Ledger, going: () => boolean, size: () => number): P
 }
 
 describe("a trunk over WebSocket", () => {
-  it("loses, repeats and reorders nothing while its connection is cut thousands of times under load", {
+  it("loses, repeats and reorders nothing while its connection is cut again and again under load", {
     timeout: 900_000,
   }, async () => {
-    const CUTS = 2000;
+    const CUTS = isNightly ? 2000 : 300;
     // a window of the size of a cut, so that both directions make progress
     const limits = { graceMs: 120_000, windowBytes: 128 * 1024 };
     const south = await startSouth({ limits });

@@ -6,7 +6,7 @@ const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 
 /** How many histories to run. `npm test` runs fewer. The nightly run asks for many more, and takes the first seed from the date. */
 export const histories = Number(
-  process.env["ISTHMUS_HISTORIES"] ?? (process.env["ISTHMUS_TESTS"] === "essential" ? 10 : 400),
+  process.env["ISTHMUS_HISTORIES"] ?? (process.env["ISTHMUS_TESTS"] === "essential" ? 10 : 100),
 );
 export const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 
