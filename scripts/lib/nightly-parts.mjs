@@ -4,7 +4,7 @@
  * @type {Readonly<Record<string, RegExp>>}
  */
 export const NIGHTLY_PARTS = {
-  week: /^(packages\/bridge\/test\/simulator\/growth|test\/uptime\/departed)\./,
+  week: /^packages\/bridge\/test\/simulator\/growth\./,
   histories: /^packages\/bridge\/test\/simulator\/(simulator|determinism)\./,
   simulator: /^packages\/bridge\/test\/simulator\//,
   packages: /^(packages|test\/documentation)\//,

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { compileCommand } from "../support/command.ts";
+import { command } from "../support/command.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { write } from "../support/machines.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
@@ -56,11 +56,7 @@ it.each([
   });
   const options = `listen: { host: 127.0.0.1 }, epmd: { port: ${epmd.port} }`;
   write(join(home, "isthmus.yaml"), CONFIGURATION.replaceAll("OPTIONS", options));
-  write(
-    join(home, "isthmus"),
-    `#!/bin/sh\nexec '${process.execPath}' '${await compileCommand()}' "$@"\n`,
-    0o755,
-  );
+  write(join(home, "isthmus"), `#!/bin/sh\nexec '${process.execPath}' '${command}' "$@"\n`, 0o755);
   write(join(home, "shop.exs"), `${script}\nIO.puts("all calls were answered")`);
   const output = await shell(
     otp,

@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 import { listNames } from "@isthmus/epmd-client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
-import { command, start } from "../support/bridge-command.ts";
+import { start } from "../support/bridge-command.ts";
+import { unbundledCommand as command } from "../support/command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { until } from "../support/two-clusters.ts";
 

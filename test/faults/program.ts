@@ -1,10 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { command } from "../support/command.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "../support/two-clusters.ts";
-
-const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
 
 /** What is run, and when it is up. */
 export interface ProgramOptions {

@@ -1,12 +1,12 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { command } from "../support/command.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
 import { until } from "../support/two-clusters.ts";
 
-export const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
+export { command };
 
 const COOKIE = "mesh_biscuit";
 

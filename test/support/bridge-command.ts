@@ -2,11 +2,10 @@ import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { until } from "./two-clusters.ts";
+import { command } from "./command.ts";
+import { until } from "./until.ts";
 
-/** The command as a user runs it: built. */
-export const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
+export { command };
 
 /** A process of Node.js that a test has started. */
 export interface Started {

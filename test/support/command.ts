@@ -4,13 +4,16 @@ import { build } from "esbuild";
 
 const home = fileURLToPath(new URL("../../packages/isthmus", import.meta.url));
 
-/**
- * Bundles the CLI from the current sources into one file, which needs no build and starts faster than the compiled packages.
- * @returns the path of the bundle
- */
-export async function compileCommand(): Promise<string> {
+/** The CLI as a checkout has it, which loads the compiled packages. */
+export const unbundledCommand = `${home}/bin/isthmus.js`;
+
+/** The CLI in one file, which starts in a third of the time. */
+export const command = `${home}/node_modules/.isthmus.mjs`;
+
+/** Makes {@link command} from the current sources. Vitest runs this once, before all tests. */
+export async function bundleCommand(): Promise<void> {
   const { outputFiles } = await build({
-    entryPoints: [`${home}/bin/isthmus.js`],
+    entryPoints: [unbundledCommand],
     bundle: true,
     write: false,
     format: "esm",
@@ -39,9 +42,7 @@ export async function compileCommand(): Promise<string> {
       },
     ],
   });
-  const file = `${home}/node_modules/.isthmus.mjs`;
-  // Write and then rename, because other test files may be running the bundle.
-  writeFileSync(`${file}.${process.pid}`, outputFiles[0]!.contents);
-  renameSync(`${file}.${process.pid}`, file);
-  return file;
+  // Write and then rename, because another run of the tests may be using the bundle.
+  writeFileSync(`${command}.${process.pid}`, outputFiles[0]!.contents, { mode: 0o755 });
+  renameSync(`${command}.${process.pid}`, command);
 }

@@ -1,4 +1,4 @@
-// Unit tests share their process, so a timer that one file leaves behind would run during a later file. This
+// Test files share their process, so a timer that one file leaves behind would run during a later file. This
 // cancels the timers that a file has started through the globals or through `systemClock` when the file ends.
 import { systemClock, type Timer } from "@isthmus/wire";
 import { afterAll } from "vitest";

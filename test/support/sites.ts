@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { afterEach } from "vitest";
+import { onTestFinished } from "vitest";
 import { TrunkAcceptor } from "../../packages/trunk/src/acceptor.ts";
 import { type DialOptions, dialTrunk } from "../../packages/trunk/src/dial.ts";
 import type { LinkOptions, TrunkLink } from "../../packages/trunk/src/link.ts";
@@ -18,14 +18,9 @@ export const { WebSocket } = createRequire(new URL("../../packages/trunk/package
 
 export const SECRET = "a secret that both sites have";
 
-const ends: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
-});
-
 /** Ends something after the test. */
 export function ending<T>(thing: T, end: (thing: T) => unknown): T {
-  ends.push(() => end(thing));
+  onTestFinished(async () => void (await end(thing)));
   return thing;
 }
 

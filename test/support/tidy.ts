@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll } from "vitest";
 
 const MARK = `ISTHMUS_TEST_FILE=${randomUUID()}`;
 
@@ -26,15 +25,15 @@ export function marked(): string[] {
     .map((pid) => `${pid}: ${read(`/proc/${pid}/cmdline`).replaceAll("\0", " ").trim()}`);
 }
 
-// After each test file that imports the harness, stop its processes, and fail if any others are left.
-afterAll(async () => {
+/** Stops the processes of the test file that has ended. @throws if any others are left */
+export async function stopOwned(): Promise<void> {
   await Promise.all([...owned].map((process) => process.stop()));
   for (const end = Date.now() + 20_000; marked().length > 0 && Date.now() < end; ) await sleep(50);
   const left = marked();
   if (left.length === 0) return;
   for (const line of left) process.kill(Number.parseInt(line, 10), "SIGKILL");
   throw new Error(`These processes were left behind, and were ended now:\n  ${left.join("\n  ")}`);
-});
+}
 
 function processIds(): string[] {
   try {

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, it } from "vitest";
 import type { SiteOptions } from "../../packages/bridge/src/plan/trunk-options.ts";
 import { natsDialer } from "../../packages/trunk/src/nats-dialer.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
+import { command } from "../support/command.ts";
 import { freePort } from "../support/epmd.ts";
 import { startNats } from "../support/nats.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
@@ -20,9 +20,6 @@ import {
   startSite,
   until,
 } from "../support/two-bridges.ts";
-
-// the command as a user runs it: built
-const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
 
 const ends = new Ends();
 afterEach(() => ends.run());

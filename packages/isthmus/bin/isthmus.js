@@ -19,9 +19,7 @@ import("../dist/cli/main.js").then(
   },
   (error) => {
     if (error.code !== "ERR_MODULE_NOT_FOUND" || !/main\.js' imported/.test(error.message)) throw error;
-    console.error(
-      "isthmus: the source is not compiled yet. Run `npm start` or `pnpm build` in the project's folder.",
-    );
+    console.error("isthmus: the source is not compiled yet. Run `npm start` in the project's folder.");
     process.exitCode = 1;
   },
 );

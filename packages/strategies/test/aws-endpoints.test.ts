@@ -17,7 +17,7 @@ const stub = (env: object) => {
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
 };
 beforeEach(() => {
-  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
+  for (const name of Object.keys(process.env)) if (/^AWS_(?!SDK_JS_)/.test(name)) vi.stubEnv(name, undefined);
   stub({
     AWS_EC2_METADATA_DISABLED: "true",
     AWS_CONFIG_FILE: join(home, "config"),

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { simulate } from "./simulate.ts";
 
+/** A megabyte in a week. */
+const BYTES_PER_HOUR = 5950;
+
 // A pool takes longer than all other kinds together, so it gets one core, and they share the other.
 describe.concurrent.each([
   ["a pool", ["pool"]],
@@ -16,7 +19,7 @@ describe.concurrent.each([
       const [, bytes] =
         /^The heap grew by (-?\d+) bytes .*\n1 histories, \d+ signals, 0 with a violation\n$/.exec(output) ??
         [];
-      expect(Number(bytes), output).toBeLessThan(hours > 1 ? 1_000_000 : 200_000);
+      expect(Number(bytes), output).toBeLessThan(Math.max(200_000, hours * BYTES_PER_HOUR));
     },
   );
 });

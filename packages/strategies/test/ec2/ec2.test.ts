@@ -17,7 +17,7 @@ let ends: (() => Promise<unknown>)[] = [];
 
 /** Hides this machine's own AWS settings from the SDK. */
 function cleanEnvironment(): void {
-  for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
+  for (const name of Object.keys(process.env)) if (/^AWS_(?!SDK_JS_)/.test(name)) vi.stubEnv(name, undefined);
   vi.stubEnv("AWS_CONFIG_FILE", join(home, "config"));
   vi.stubEnv("AWS_SHARED_CREDENTIALS_FILE", join(home, "credentials"));
 }

@@ -1,8 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { compileCommand } from "../../../../../test/support/command.ts";
+import { command } from "../../../../../test/support/command.ts";
 import { freePort } from "../../../../../test/support/free-port.ts";
-
-const program = await compileCommand();
 
 /** The exit status and output of a finished command. */
 export interface Outcome {
@@ -26,7 +24,7 @@ export function start(
   stdout: "pipe" | number = "pipe",
 ): Running {
   const { PATH = "", HOME = "" } = process.env;
-  const child = spawn(process.execPath, [program, ...args], {
+  const child = spawn(process.execPath, [command, ...args], {
     env: { PATH, HOME, ...env },
     stdio: ["ignore", stdout, "pipe"],
   });

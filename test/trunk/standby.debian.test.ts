@@ -1,17 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { command } from "../support/command.ts";
 import { startConsul } from "../support/consul.ts";
 import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
 import { kubernetesMissing, startKubernetes } from "../support/kubernetes.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { BRIDGE, Ends, type RealCluster, startCluster, until } from "../support/two-bridges.ts";
-
-// the command as a user runs it: built, in a process of its own
-const command = fileURLToPath(new URL("../../packages/isthmus/bin/isthmus.js", import.meta.url));
 
 /** One of two bridges for the same clusters, each with a way of its own to the service that keeps the lease. */
 interface Contender {
