@@ -10,6 +10,7 @@ import {
 } from "@isthmus/etf";
 import { tokenEnd } from "@isthmus/etf/raw";
 import { coreError } from "../errors.ts";
+import { compacted } from "../process/compaction.ts";
 
 /** Maximum nesting of a group name. */
 const MAX_NESTING = 500;
@@ -37,7 +38,7 @@ export function groupKey(group: Term): string {
 export function groupOf(key: string): { readonly name: Term; readonly size: number } {
   const bytes = Buffer.from(key, "latin1");
   const elements = elementTags(bytes, 1, bytes.length).length;
-  return { name: decode(bytes), size: bytes.length + elements * ELEMENT_BYTES };
+  return { name: compacted(decode(bytes)), size: bytes.length + elements * ELEMENT_BYTES };
 }
 
 /** Reads a group name and returns its key. @throws IsthmusError with the same codes as {@link groupKey} */

@@ -47,8 +47,8 @@ export class Inbox {
     return this.#mailbox.dropped;
   }
 
-  put(message: Term, token: Term | undefined): void {
-    if (this.#mailbox.put(message, token)) return;
+  put(message: Term, token: Term | undefined, isRemote: boolean): void {
+    if (this.#mailbox.put(message, token, isRemote)) return;
     if (this.#exits) this.#options.exit();
     else if (!this.#reported) {
       this.#reported = true;

@@ -7,6 +7,7 @@ import { addJob, LONG_TERM_BYTES, runSlice } from "../channel/slices.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
 import { NOPROC, SHUTDOWN, SYSTEM_LIMIT } from "./atoms.ts";
+import { ownCopy } from "./compaction.ts";
 import type { ProcessContext } from "./context.ts";
 import { describe } from "./error-text.ts";
 import type { ProcessHost } from "./host.ts";
@@ -294,7 +295,7 @@ export class Runtime implements ProcessHost {
     }
     const message = process.encoded ? this.#encoded(signal) : this.#body(signal, process.copyBinaries);
     const token = this.#token(signal);
-    if (alias !== undefined) process.aliasMessageArrived(alias, message, token);
+    if (alias !== undefined) process.aliasMessageArrived(alias, message, token, connection);
     else process.deliver(message, token, connection);
     return process;
   }
@@ -369,7 +370,7 @@ export class Runtime implements ProcessHost {
   #decodeInTurns(connection: Connection, large: Signal, copy: boolean): void {
     const signal = large.detach();
     const { bytes, bodyStart, bodyEnd, atomRefs } = signal;
-    const own = copy ? Buffer.from(bytes.subarray(bodyStart, bodyEnd)) : bytes.subarray(bodyStart, bodyEnd);
+    const own = copy ? ownCopy(bytes.subarray(bodyStart, bodyEnd)) : bytes.subarray(bodyStart, bodyEnd);
     const reader = new TermReader(this.#reader.limits);
     reader.reset(own, 0, own.length, atomRefs);
     const decode = (terms: number): boolean => {
@@ -428,7 +429,7 @@ export class Runtime implements ProcessHost {
     if (signal.body !== undefined) return signal.body();
     const { bytes, bodyStart, bodyEnd, atomRefs } = signal;
     if (!copy) return this.#part(signal, bodyStart, bodyEnd);
-    const own = Buffer.from(bytes.subarray(bodyStart, bodyEnd));
+    const own = ownCopy(bytes.subarray(bodyStart, bodyEnd));
     this.#reader.reset(own, 0, own.length, atomRefs);
     return this.#reader.term();
   }
