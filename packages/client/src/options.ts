@@ -13,14 +13,22 @@ export function withLimits<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(options: Options): Options {
   const { timeoutMs = 0, signal } = options;
-  // Many calls may share one signal, so turn off the warning about too many listeners.
-  if (signal instanceof EventTarget) setMaxListeners(0, signal);
+  if (signal !== undefined) allowManyListeners(signal);
   if (Number.isNaN(Number(timeoutMs)))
     throw new IsthmusError(
       "OPTION_INVALID",
       `timeoutMs is ${timeoutMs}, but must be a number of milliseconds or Infinity.`,
     );
   return timeoutMs > MAX_TIMER_MS ? { ...options, timeoutMs: Number.POSITIVE_INFINITY } : options;
+}
+
+/** Turns off the warning about too many listeners, for a signal that many calls may share. */
+export function allowManyListeners(signal: AbortSignal): void {
+  try {
+    setMaxListeners(0, signal);
+  } catch {
+    // Node.js accepts only its own signals. Others, such as jsdom's, have no such warning.
+  }
 }
 
 /** @throws IsthmusError `OPTION_INVALID` unless `value` is one of `choices` */

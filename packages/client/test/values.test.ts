@@ -47,6 +47,7 @@ it.each<[string, unknown, string, string?]>([
   ["objects and maps", [{ id: 1, no: undefined }, new Map([["id", 1]])], '[%{id: 1}, %{"id" => 1}]'],
   ["data from outside", stringKeys({ a: [{ b: null }] }), '%{"a" => [%{"b" => nil}]}'],
   ["structs", struct("Range", { first: 1, last: 2, step: 1 }), "%Range{first: 1, last: 2, step: 1}"],
+  ["exceptions", struct("NotFound", { __exception__: true, id: 1 }), "%NotFound{__exception__: true, id: 1}"],
   ["decimals", struct("Decimal", "-1.50e3"), "%Decimal{sign: -1, coef: 150, exp: 1}"],
   ["terms with values in them", new Tuple([{ a: 1 } as unknown as Term]), "{%{a: 1}}"],
 ])("a new value is converted as in the guide's table: %s", (_, value, expected, inErlang) => {
