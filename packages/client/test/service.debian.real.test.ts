@@ -79,6 +79,10 @@ it("one command starts a service that outlives its bridges and its Elixir node",
   await stop("shop");
   seen = "";
   expect((await place("customer=Ada&item=pen"))[0]).toBe(503);
+  // A browser would not try again after any other status.
+  const early = await fetch(`${url}/events?customer=Bob`);
+  expect(early.status).toBe(200);
+  await early.body!.cancel();
   await expect.poll(() => seen, STARTING).toContain("event: orders\ndata: []");
   await expect.poll(() => place("customer=Ada&item=pen")).toMatchObject([200, { id: 1 }]);
   expect(tiers.output).not.toContain("signal denied");
