@@ -48,6 +48,19 @@ defmodule Isthmus.PoolTest do
       assert held < waited and waited < duration
     end
 
+    test "names its limit in bytes", %{group: group} = context do
+      start(context, 1, limits: ~s({"concurrency": 1}))
+      async(group, :wait)
+      noted(context, "waiting")
+      async(group, {:once, :binary.copy("x", 65 * 1024 * 1024)})
+      queued(group, 1)
+
+      assert {:error, %{reason: {:not_started, :overloaded}, message: message}} = Worker.try_call(group, :pid, @long)
+      assert message =~ "64 MiB"
+      assert {{:not_started, :overloaded}, _} = catch_exit(Enum.to_list(Worker.stream(group, :count)))
+      Process.exit(Process.whereis(group), :kill)
+    end
+
     test "says whether a call timed out while it waited", %{group: group} = context do
       start(context, 1, limits: ~s({"concurrency": 1}))
       running = async(group, :wait)
@@ -229,6 +242,24 @@ defmodule Isthmus.PoolTest do
       stop_supervised!(1)
       noted(context, "signalled")
       assert {:error, %{reason: :noconnection}} = Task.await(last, @long)
+    end
+
+    test "signal-exit does not delay a stop, and does not cut a listener short", %{group: group} = context do
+      for {requests, notes} <- [{[:signalExit], ["exited"]}, {[:signalExit, :cleanUpOnce], ["cleaned", "exited"]}] do
+        File.write!(context.journal, "")
+        start(context, 1, shutdown: :infinity)
+        for request <- requests, do: Worker.call(group, request, @long)
+        stop_supervised!(1)
+        assert journal(context) == notes
+      end
+    end
+
+    test "a program that outlasts :shutdown is logged once, with advice", %{group: group} = context do
+      start(context, 1, shutdown: 200)
+      Worker.call(group, :ignoreSigterm, @long)
+      log = capture_log(fn -> stop_supervised!(1) end)
+      assert [_, advice] = String.split(log, "was killed, because it had not exited within the 200 ms")
+      assert advice =~ "process.exit()"
     end
 
     test "max_memory replaces a program", %{group: group} = context do
@@ -432,6 +463,55 @@ defmodule Isthmus.PoolTest do
       error = assert_raise ArgumentError, fn -> Worker.child_spec(options) end
       refute error.message =~ "hunter2"
     end
+  end
+
+  # Sends each event to a test as Erlang prints it, because Logger's translation leaves out details.
+  def log(event, %{config: test}), do: send(test, {:logged, to_string(:io_lib.format("~p", [event.msg]))})
+
+  test "no report of a crash shows the environment", %{group: group} do
+    :logger.add_handler(:reports, __MODULE__, %{config: self()})
+    filters = :logger.get_primary_config().filters
+    :logger.set_primary_config(:filters, [])
+    on_exit(fn -> :logger.remove_handler(:reports) && :logger.set_primary_config(:filters, filters) end)
+
+    child = {Worker, name: group, command: ["node", path()], env: %{"TOKEN" => "hunter2"}, await: @long}
+    {:ok, supervisor} = Supervisor.start_link([child], strategy: :one_for_one)
+    assert Worker.call(group, {:env, "TOKEN"}, @long) == "hunter2"
+
+    # Without these fields, each process fails in a function that has its state as an argument.
+    :sys.replace_state(hd(Worker.members(group)), &Map.delete(&1, :output))
+    assert_receive {@exit, _, _}
+    pool = Process.whereis(group)
+    :sys.replace_state(pool, &Map.delete(&1, :starts))
+    until(fn -> Process.whereis(group) not in [nil, pool] end)
+    assert Worker.call(group, {:env, "TOKEN"}, @long) == "hunter2"
+    Supervisor.stop(supervisor)
+
+    {:messages, messages} = Process.info(self(), :messages)
+    reports = for {:logged, text} <- messages, into: "", do: text
+    for part <- ["child_terminated", "Worker.Program", "Worker.Pool", "proc_lib,crash"], do: assert(reports =~ part)
+    refute reports =~ "hunter2"
+  end
+
+  test "a wrong call fails only its caller", %{group: group} = context do
+    start(context)
+    running = async(group, :wait)
+    noted(context, "waiting")
+    [program] = Worker.members(group)
+
+    for call <- [&Worker.call(&1, :pid), &Worker.try_call(&1, :pid, json: true), &Worker.stream(&1, :count)],
+        do: assert_raise(ArgumentError, ~r/one of a pool's programs/, fn -> call.(program) end)
+
+    for process <- [program, group] do
+      GenServer.cast(process, :unknown)
+      assert {:error, _advice} = GenServer.call(process, :unknown)
+    end
+
+    for nested? <- [false, true], do: assert({:error, _} = Worker.try_call(group, {:missingFile, nested?}, @long))
+    until(fn -> journal(context) == ["waiting", "stream closed", "stream closed"] end)
+
+    release(context)
+    assert Task.await(running, @long) == Worker.try_call(group, :pid, @long)
   end
 
   test "a pool can have a via name, and can be called by its pid" do

@@ -20,9 +20,10 @@ defmodule Isthmus.Worker do
   ## Options
 
     * `:command` is the executable and its arguments.
-    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
+    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings. Crash reports do not
+      show them, unless you write a child specification of your own that passes them to `start_link/1`.
     * `:shutdown` is how many milliseconds the programs get to finish their calls and exit before they are killed, or
-      `:infinity`. The default is 10,000.
+      `:infinity`. The default is 10,000. A program that listens for SIGTERM has to exit by itself.
     * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
       killed and started again. That never happens while a caller waits for a request that the program has started.
       In a pool it also limits a start, and that limit doubles with each try. The default is 15,000, and `:infinity`
@@ -68,7 +69,8 @@ defmodule Isthmus.Worker do
 
     * `{:js_error, message}` if the handler threw an error
     * `{:unknown_request, name}` if the worker has no such handler
-    * `{:not_started, :overloaded}` if there is no room in any queue
+    * `{:not_started, :overloaded}` if there is no room in any queue. A pool's queue also counts as full while it holds
+      more than 64 MiB of requests for each program.
     * `{:not_started, :no_workers}` if no replica appeared within the timeout. A pool says so at once if no program has
       run for five seconds and three starts have failed. The message from `try_call/3` and `call!/3` has the cause.
     * `:timeout`, `:noconnection` or `:shutdown`, after which the request may have run
@@ -89,7 +91,7 @@ defmodule Isthmus.Worker do
   """
   require Logger
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Ticket}
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Ticket}
 
   @poll_ms 20
   # How long a supervisor gets to restart a pool before the calls that the pool has dropped fail.
@@ -110,7 +112,7 @@ defmodule Isthmus.Worker do
     # The pool needs a moment to kill the programs that have used up their time.
     shutdown = if options.shutdown == :infinity, do: :infinity, else: options.shutdown + 3000
     id = options.id || {__MODULE__, options.name || options.command}
-    %{id: id, start: {__MODULE__, :start_link, [given]}, shutdown: shutdown}
+    %{id: id, start: {__MODULE__, :start_link, [Keyword.replace(given, :env, options.env)]}, shutdown: shutdown}
   end
 
   @doc "Starts the child, with the options that the module's documentation lists."
@@ -131,9 +133,12 @@ defmodule Isthmus.Worker do
 
   @doc """
   Returns the replicas that can take a request. Those that have joined the cluster also answer a plain `GenServer.call`.
+
+  A pool's programs cannot be called one by one, so passing such a pid to this module raises an `ArgumentError`.
   """
   @spec members(group) :: [pid]
   def members(group) do
+    check_group!(group)
     if Pool.pool?(group), do: Pool.ask(group, :members, :infinity) || [], else: Cluster.members(group)
   end
 
@@ -171,6 +176,7 @@ defmodule Isthmus.Worker do
   def try_call(group, request, timeout) when not is_list(timeout), do: try_call(group, request, timeout: timeout)
 
   def try_call(group, request, options) do
+    check_group!(group)
     options = Keyword.validate!(options, [:json, :json_library, timeout: 5000])
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
@@ -192,6 +198,7 @@ defmodule Isthmus.Worker do
   """
   @spec stream(group, request, [call_option | {:window, pos_integer}]) :: Enumerable.t()
   def stream(group, request, given \\ []) do
+    check_group!(group)
     options = Keyword.validate!(given, [:json, :json_library, timeout: 5000, window: 16])
     {timeout, window} = {options[:timeout], options[:window]}
     Options.check!(:window, window)
@@ -225,6 +232,14 @@ defmodule Isthmus.Worker do
       if state.attempt, do: Attempt.cancel(state.attempt, :shutdown)
       state.stop.(state.error)
     end)
+  end
+
+  @spec check_group!(group) :: nil
+  defp check_group!(group) do
+    if Program.program?(group) do
+      raise ArgumentError,
+            "#{inspect(group)} is one of a pool's programs, which cannot be called one by one. Pass the pool instead."
+    end
   end
 
   # Tries the replicas until one accepts the request, and returns that attempt with its first answer.
@@ -565,7 +580,7 @@ defmodule Isthmus.Worker.Command do
   @moduledoc false
   # Runs a command so that its processes end with it, or with this VM.
 
-  alias Isthmus.Worker.Channel
+  alias Isthmus.Worker.{Channel, Options}
 
   @exited "isthmus-command-exited:"
 
@@ -626,7 +641,7 @@ defmodule Isthmus.Worker.Command do
   @doc "The port sends its output in lines, and `:eof` when all processes have closed it."
   @spec open(map, Channel.listener() | nil) :: {:ok, port} | {:error, term, String.t()}
   def open(options, listener) do
-    variables = environment(options, listener && listener.path) ++ Enum.to_list(options.env)
+    variables = environment(options, listener && listener.path) ++ Options.env(options)
     env = for {name, value} <- variables, do: {to_charlist(name), if(value, do: to_charlist(value), else: false)}
     # Once this VM is gone, no caller is left for whom a program could wait without a limit.
     seconds = if options.shutdown == :infinity, do: 60, else: div(options.shutdown + 999, 1000)
@@ -805,6 +820,14 @@ defmodule Isthmus.Worker.Error do
   def new({:"$no_workers", failure}) when is_binary(failure),
     do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
 
+  def new({:"$too_many_bytes", limit}) do
+    message =
+      "the request was refused, because the waiting requests exceed the pool's limit of #{div(limit, 1024 * 1024)} MiB " <>
+        "for each program. Send fewer large requests at once, or pass a file's path instead of its bytes"
+
+    %__MODULE__{reason: {:not_started, :overloaded}, message: message}
+  end
+
   def new(:"$queue_timeout"),
     do: %__MODULE__{reason: :timeout, message: "the request timed out in the queue, because all programs were busy"}
 
@@ -935,6 +958,9 @@ defmodule Isthmus.Worker.Options do
   ]
   @levels [:debug, :info, :notice, :warning, :error, :critical, :alert, :emergency]
 
+  @typep hidden :: {module, fun}
+
+  @doc "In the result, `:env` is hidden from reports. It can be passed to this function again in that form."
   @spec validate!(keyword) :: map
   def validate!(given) do
     unless Keyword.keyword?(given), do: raise(ArgumentError, "the options of Isthmus.Worker must be a keyword list")
@@ -943,8 +969,18 @@ defmodule Isthmus.Worker.Options do
     check_keys!(Keyword.keys(given), Keyword.keys(defaults))
     options = Keyword.merge(defaults, given)
     for {name, value} <- options, do: check!(name, value)
-    Map.new(@pool ++ options)
+    Map.update!(Map.new(@pool ++ options), :env, &hide/1)
   end
+
+  # A supervisor's reports print a child's arguments, and a crash prints the state and the arguments in the stack
+  # trace. None of them prints what a closure holds.
+  @spec hide(Enumerable.t() | hidden) :: hidden
+  defp hide({__MODULE__, _reveal} = hidden), do: hidden
+  defp hide(env), do: {__MODULE__, fn -> Enum.to_list(env) end}
+
+  @doc "Returns the variables of `:env`. Do not keep them in a process's state."
+  @spec env(map) :: [{term, term}]
+  def env(%{env: {__MODULE__, reveal}}), do: reveal.()
 
   # `Keyword.validate!` would print all the options, including the secrets in `:env`.
   defp check_keys!(keys, allowed) do
@@ -975,6 +1011,7 @@ defmodule Isthmus.Worker.Options do
 
   defp rule(:cd, path), do: {text?(path), "a path"}
   defp rule(:watch, paths), do: {all?(paths, &is_binary/1), "a list of paths"}
+  defp rule(:env, {__MODULE__, reveal}) when is_function(reveal, 0), do: rule(:env, reveal.())
   defp rule(:env, %{} = env), do: rule(:env, Map.to_list(env))
   defp rule(:env, env), do: {all?(env, &variable?/1), ~s(a list of pairs such as [{"NODE_ENV", "production"}])}
   defp rule(:log_level, level), do: {level in [false | @levels], "a level of Logger, or false"}
@@ -1002,7 +1039,8 @@ defmodule Isthmus.Worker.Options do
   defp text?(text) when is_atom(text), do: text not in [nil, false]
   defp text?(text), do: all?(text, &positive?/1)
 
-  defp all?(list, valid?), do: is_list(list) and Enum.all?(list, valid?)
+  # `Enum.all?` would fail on an improper list, with the list's tail in the stack trace.
+  defp all?(list, valid?), do: is_list(list) and not List.improper?(list) and Enum.all?(list, valid?)
   defp positive?(number), do: is_integer(number) and number > 0
 end
 
@@ -1236,6 +1274,9 @@ defmodule Isthmus.Worker.Pool do
   @impl true
   def handle_call(question, _from, state), do: {:reply, answer(question, state), state}
 
+  @impl true
+  def handle_cast(_message, state), do: {:noreply, state}
+
   defp answer(:name, state), do: state.options.name
   defp answer(:programs, state), do: Map.keys(state.roster)
   defp answer(:members, state), do: if(state.stopping?, do: [], else: Roster.ready(state.roster))
@@ -1422,17 +1463,21 @@ defmodule Isthmus.Worker.Pool do
 
   defp refusal(state) do
     case answer(:health, state) do
-      :up -> if full?(state), do: {:not_started, :overloaded}
+      :up -> overload(state)
       {:broken, failure} -> {:"$no_workers", failure}
       {:starting, _} -> nil
     end
   end
 
-  defp full?(%{capacity: nil}), do: false
+  @spec overload(map) :: term
+  defp overload(%{capacity: nil}), do: nil
 
-  defp full?(%{queue: queue, options: %{pool_size: size}} = state) do
-    Queue.size(queue) + Roster.running(state.roster) >= size * state.capacity or
-      queue.bytes > size * @max_queued_bytes_per_program
+  defp overload(%{queue: queue, options: %{pool_size: size}} = state) do
+    cond do
+      Queue.size(queue) + Roster.running(state.roster) >= size * state.capacity -> {:not_started, :overloaded}
+      queue.bytes > size * @max_queued_bytes_per_program -> {:"$too_many_bytes", @max_queued_bytes_per_program}
+      true -> nil
+    end
   end
 
   defp dispatch(state) do
@@ -1556,6 +1601,12 @@ defmodule Isthmus.Worker.Program do
     GenServer.start_link(__MODULE__, %__MODULE__{options: options, pool: self(), limit: limit})
   end
 
+  @spec program?(term) :: boolean
+  def program?(pid) when is_pid(pid) and node(pid) == node(),
+    do: :proc_lib.translate_initial_call(pid) == {__MODULE__, :init, 1}
+
+  def program?(_other), do: false
+
   @doc "Logs what the program has printed so far."
   @spec flush_output(pid, timeout) :: :ok
   def flush_output(program, timeout) do
@@ -1605,6 +1656,12 @@ defmodule Isthmus.Worker.Program do
     {:reply, :ok, %{state | output: state.output |> Output.release() |> Output.flush()}}
   end
 
+  # `Isthmus.Worker.members/1` hands out this pid, and a crash would fail the calls of others.
+  def handle_call(_other, _from, state), do: {:reply, {:error, "Call the pool with Isthmus.Worker.call/3."}, state}
+
+  @impl true
+  def handle_cast(_message, state), do: {:noreply, state}
+
   @impl true
   def handle_info(message, state) do
     state = message |> handle(state) |> release_output() |> advance()
@@ -1629,7 +1686,11 @@ defmodule Isthmus.Worker.Program do
   defp handle({:tell, frame}, %{session: %{} = session} = state), do: %{state | session: Session.tell(session, frame)}
   defp handle(:retire, %{phase: :running} = state), do: %{state | phase: :retiring}
   defp handle(:signal, state), do: signal(state)
-  defp handle(:kill, state), do: kill(state)
+
+  defp handle(:kill, state) do
+    if state.phase != :killed and state.status == nil, do: log_kill(state.options)
+    kill(state)
+  end
 
   # The channel
 
@@ -1707,6 +1768,17 @@ defmodule Isthmus.Worker.Program do
   defp received(message, state) do
     session = Session.received(state.session, message)
     %{state | session: session, was_ready?: state.was_ready? or session.ready?}
+  end
+
+  @spec log_kill(map) :: :ok
+  defp log_kill(%{shutdown: 0}), do: :ok
+
+  defp log_kill(options) do
+    Logger.warning(
+      "#{Options.label(options)} was killed, because it had not exited within the #{options.shutdown} ms of :shutdown. " <>
+        "If it or one of its libraries listens for SIGTERM, add a listener that awaits drain(), cleans up and calls " <>
+        "process.exit(). If its calls need more time, raise :shutdown"
+    )
   end
 
   defp log_memory(options) do
@@ -2019,7 +2091,7 @@ defmodule Isthmus.Worker.Session do
   def request(session, id, ref, frame) do
     full? = session.requests != %{} and Channel.unsent_bytes(session.channel) > @max_unsent_bytes
     session = %{session | requests: Requests.add(session.requests, id, ref), used?: true}
-    if full?, do: handle({:error, id, {:not_started, :overloaded}}, session), else: tell(session, frame)
+    if full?, do: handle({:error, id, {:"$too_many_bytes", @max_unsent_bytes}}, session), else: tell(session, frame)
   end
 
   @spec cancel(t, pos_integer) :: t

@@ -18,9 +18,10 @@ defmodule Isthmus.Worker do
   ## Options
 
     * `:command` is the executable and its arguments.
-    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings.
+    * `:cd` is the working directory, and `:env` is a list of further `{name, value}` strings. Crash reports do not
+      show them, unless you write a child specification of your own that passes them to `start_link/1`.
     * `:shutdown` is how many milliseconds the programs get to finish their calls and exit before they are killed, or
-      `:infinity`. The default is 10,000.
+      `:infinity`. The default is 10,000. A program that listens for SIGTERM has to exit by itself.
     * `:replace_after` is how many milliseconds a program may stay silent, or full of abandoned requests, before it is
       killed and started again. That never happens while a caller waits for a request that the program has started.
       In a pool it also limits a start, and that limit doubles with each try. The default is 15,000, and `:infinity`
@@ -66,7 +67,8 @@ defmodule Isthmus.Worker do
 
     * `{:js_error, message}` if the handler threw an error
     * `{:unknown_request, name}` if the worker has no such handler
-    * `{:not_started, :overloaded}` if there is no room in any queue
+    * `{:not_started, :overloaded}` if there is no room in any queue. A pool's queue also counts as full while it holds
+      more than 64 MiB of requests for each program.
     * `{:not_started, :no_workers}` if no replica appeared within the timeout. A pool says so at once if no program has
       run for five seconds and three starts have failed. The message from `try_call/3` and `call!/3` has the cause.
     * `:timeout`, `:noconnection` or `:shutdown`, after which the request may have run
@@ -87,7 +89,7 @@ defmodule Isthmus.Worker do
   """
   require Logger
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Ticket}
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Ticket}
 
   @poll_ms 20
   # How long a supervisor gets to restart a pool before the calls that the pool has dropped fail.
@@ -108,7 +110,7 @@ defmodule Isthmus.Worker do
     # The pool needs a moment to kill the programs that have used up their time.
     shutdown = if options.shutdown == :infinity, do: :infinity, else: options.shutdown + 3000
     id = options.id || {__MODULE__, options.name || options.command}
-    %{id: id, start: {__MODULE__, :start_link, [given]}, shutdown: shutdown}
+    %{id: id, start: {__MODULE__, :start_link, [Keyword.replace(given, :env, options.env)]}, shutdown: shutdown}
   end
 
   @doc "Starts the child, with the options that the module's documentation lists."
@@ -129,9 +131,12 @@ defmodule Isthmus.Worker do
 
   @doc """
   Returns the replicas that can take a request. Those that have joined the cluster also answer a plain `GenServer.call`.
+
+  A pool's programs cannot be called one by one, so passing such a pid to this module raises an `ArgumentError`.
   """
   @spec members(group) :: [pid]
   def members(group) do
+    check_group!(group)
     if Pool.pool?(group), do: Pool.ask(group, :members, :infinity) || [], else: Cluster.members(group)
   end
 
@@ -169,6 +174,7 @@ defmodule Isthmus.Worker do
   def try_call(group, request, timeout) when not is_list(timeout), do: try_call(group, request, timeout: timeout)
 
   def try_call(group, request, options) do
+    check_group!(group)
     options = Keyword.validate!(options, [:json, :json_library, timeout: 5000])
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
@@ -190,6 +196,7 @@ defmodule Isthmus.Worker do
   """
   @spec stream(group, request, [call_option | {:window, pos_integer}]) :: Enumerable.t()
   def stream(group, request, given \\ []) do
+    check_group!(group)
     options = Keyword.validate!(given, [:json, :json_library, timeout: 5000, window: 16])
     {timeout, window} = {options[:timeout], options[:window]}
     Options.check!(:window, window)
@@ -223,6 +230,14 @@ defmodule Isthmus.Worker do
       if state.attempt, do: Attempt.cancel(state.attempt, :shutdown)
       state.stop.(state.error)
     end)
+  end
+
+  @spec check_group!(group) :: nil
+  defp check_group!(group) do
+    if Program.program?(group) do
+      raise ArgumentError,
+            "#{inspect(group)} is one of a pool's programs, which cannot be called one by one. Pass the pool instead."
+    end
   end
 
   # Tries the replicas until one accepts the request, and returns that attempt with its first answer.

@@ -2,7 +2,7 @@ defmodule Isthmus.Worker.Command do
   @moduledoc false
   # Runs a command so that its processes end with it, or with this VM.
 
-  alias Isthmus.Worker.Channel
+  alias Isthmus.Worker.{Channel, Options}
 
   @exited "isthmus-command-exited:"
 
@@ -63,7 +63,7 @@ defmodule Isthmus.Worker.Command do
   @doc "The port sends its output in lines, and `:eof` when all processes have closed it."
   @spec open(map, Channel.listener() | nil) :: {:ok, port} | {:error, term, String.t()}
   def open(options, listener) do
-    variables = environment(options, listener && listener.path) ++ Enum.to_list(options.env)
+    variables = environment(options, listener && listener.path) ++ Options.env(options)
     env = for {name, value} <- variables, do: {to_charlist(name), if(value, do: to_charlist(value), else: false)}
     # Once this VM is gone, no caller is left for whom a program could wait without a limit.
     seconds = if options.shutdown == :infinity, do: 60, else: div(options.shutdown + 999, 1000)

@@ -30,6 +30,14 @@ defmodule Isthmus.Worker.Error do
   def new({:"$no_workers", failure}) when is_binary(failure),
     do: %__MODULE__{reason: {:not_started, :no_workers}, message: "no worker is running. " <> failure}
 
+  def new({:"$too_many_bytes", limit}) do
+    message =
+      "the request was refused, because the waiting requests exceed the pool's limit of #{div(limit, 1024 * 1024)} MiB " <>
+        "for each program. Send fewer large requests at once, or pass a file's path instead of its bytes"
+
+    %__MODULE__{reason: {:not_started, :overloaded}, message: message}
+  end
+
   def new(:"$queue_timeout"),
     do: %__MODULE__{reason: :timeout, message: "the request timed out in the queue, because all programs were busy"}
 

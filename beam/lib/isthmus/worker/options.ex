@@ -15,6 +15,9 @@ defmodule Isthmus.Worker.Options do
   ]
   @levels [:debug, :info, :notice, :warning, :error, :critical, :alert, :emergency]
 
+  @typep hidden :: {module, fun}
+
+  @doc "In the result, `:env` is hidden from reports. It can be passed to this function again in that form."
   @spec validate!(keyword) :: map
   def validate!(given) do
     unless Keyword.keyword?(given), do: raise(ArgumentError, "the options of Isthmus.Worker must be a keyword list")
@@ -23,8 +26,18 @@ defmodule Isthmus.Worker.Options do
     check_keys!(Keyword.keys(given), Keyword.keys(defaults))
     options = Keyword.merge(defaults, given)
     for {name, value} <- options, do: check!(name, value)
-    Map.new(@pool ++ options)
+    Map.update!(Map.new(@pool ++ options), :env, &hide/1)
   end
+
+  # A supervisor's reports print a child's arguments, and a crash prints the state and the arguments in the stack
+  # trace. None of them prints what a closure holds.
+  @spec hide(Enumerable.t() | hidden) :: hidden
+  defp hide({__MODULE__, _reveal} = hidden), do: hidden
+  defp hide(env), do: {__MODULE__, fn -> Enum.to_list(env) end}
+
+  @doc "Returns the variables of `:env`. Do not keep them in a process's state."
+  @spec env(map) :: [{term, term}]
+  def env(%{env: {__MODULE__, reveal}}), do: reveal.()
 
   # `Keyword.validate!` would print all the options, including the secrets in `:env`.
   defp check_keys!(keys, allowed) do
@@ -55,6 +68,7 @@ defmodule Isthmus.Worker.Options do
 
   defp rule(:cd, path), do: {text?(path), "a path"}
   defp rule(:watch, paths), do: {all?(paths, &is_binary/1), "a list of paths"}
+  defp rule(:env, {__MODULE__, reveal}) when is_function(reveal, 0), do: rule(:env, reveal.())
   defp rule(:env, %{} = env), do: rule(:env, Map.to_list(env))
   defp rule(:env, env), do: {all?(env, &variable?/1), ~s(a list of pairs such as [{"NODE_ENV", "production"}])}
   defp rule(:log_level, level), do: {level in [false | @levels], "a level of Logger, or false"}
@@ -82,6 +96,7 @@ defmodule Isthmus.Worker.Options do
   defp text?(text) when is_atom(text), do: text not in [nil, false]
   defp text?(text), do: all?(text, &positive?/1)
 
-  defp all?(list, valid?), do: is_list(list) and Enum.all?(list, valid?)
+  # `Enum.all?` would fail on an improper list, with the list's tail in the stack trace.
+  defp all?(list, valid?), do: is_list(list) and not List.improper?(list) and Enum.all?(list, valid?)
   defp positive?(number), do: is_integer(number) and number > 0
 end

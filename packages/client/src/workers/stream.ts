@@ -4,8 +4,10 @@
 // is queued, aborted and drained like any other call. Each value is sent to `Alias` as `{Alias, Value}`. We may send
 // `Window` values at first, and the reader allows more with the message `{'$more', Alias, Count}`.
 
+import { isMap, isSet } from "node:util/types";
 import { atom, Reference, type Term, Tuple } from "@isthmus/etf";
 import { referenceKey } from "@isthmus/etf/raw";
+import { isPlainObject } from "../values/objects.ts";
 
 const STREAM = atom("$stream");
 const MORE = atom("$more");
@@ -35,8 +37,27 @@ export function isStream(value: unknown): value is AsyncIterable<unknown> | Gene
 
 /** Stops a stream that nobody will read. */
 export function discard(values: object): void {
+  ignoreLateErrors(values);
   if (values instanceof ReadableStream) values.cancel().catch(() => undefined);
   else (values as { destroy?(): void }).destroy?.();
+}
+
+/** Stops the streams inside a value that could not be sent, such as `{ name, content: stream }`. */
+export function discardAllIn(value: unknown): void {
+  // A set also visits what is added during the loop, and visits it only once.
+  const found = new Set([value]);
+  for (const part of found) {
+    if (isStream(part)) discard(part);
+    else if (Array.isArray(part) || isMap(part) || isSet(part))
+      for (const inner of part.values()) found.add(inner);
+    else if (typeof part === "object" && part !== null && isPlainObject(part))
+      for (const inner of Object.values(part)) found.add(inner);
+  }
+}
+
+/** A stream of Node.js can fail after we have let go of it, which without a listener would end the program. */
+function ignoreLateErrors(values: object): void {
+  (values as { on?(event: "error", listener: () => void): unknown }).on?.("error", () => undefined);
 }
 
 /** A stream that is waiting for data would not notice the end of our loop. So `interrupt` ends that wait. */
@@ -81,6 +102,7 @@ export class WorkerStreams {
     signal: AbortSignal,
     deliver: (value: unknown) => Promise<unknown> | undefined,
   ): Promise<void> {
+    ignoreLateErrors(source);
     const { values, interrupt } = interruptible(source);
     const key = referenceKey(alias);
     let allowed = window;

@@ -1,6 +1,6 @@
 // The program behind the ExUnit tests in beam/test. It serves a pool, or joins the cluster if GROUP is set.
 import { spawn } from "node:child_process";
-import { appendFileSync, existsSync } from "node:fs";
+import { appendFileSync, createReadStream, existsSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { connect, serve } from "@isthmus/client";
 
@@ -42,6 +42,24 @@ const handlers = {
   bytes: () => Uint8Array.of(0, 255),
   grow: ({ args: [bytes] }) => kept.push(Buffer.alloc(bytes, 1)) && process.pid,
   listen: () => void process.on("SIGTERM", () => process.exit(note("signalled"))),
+  ignoreSigterm() {
+    process.on("SIGTERM", () => undefined);
+    setInterval(() => undefined, 1000);
+  },
+  /** Listens as these versions of signal-exit do, next to a timer that keeps the program running. */
+  signalExit() {
+    process.__signal_exit_emitter__ = { count: 1 };
+    globalThis[Symbol.for("signal-exit emitter")] = { count: 2 };
+    for (let i = 0; i < 3; i++) process.on("SIGTERM", () => undefined);
+    process.on("exit", () => note("exited"));
+    setInterval(() => undefined, 1000);
+  },
+  cleanUpOnce: () =>
+    void process.once("SIGTERM", () => setTimeout(200).then(() => process.exit(note("cleaned")))),
+  missingFile: ({ args: [isNested] }) => {
+    const stream = createReadStream(`${JOURNAL}.missing`).on("close", () => note("stream closed"));
+    return isNested ? { files: [stream] } : stream;
+  },
   reject: () => void Promise.reject(new Error("left behind")),
   fail() {
     throw Object.assign(new TypeError("no such page", { cause: new Error("root") }), { code: "E_PAGE" });
