@@ -53,7 +53,7 @@ async function run(path: string | undefined, takeover?: TakeoverOptions, clock: 
       self,
       creation: 9,
       map: state.map(id, self, 65_536),
-      creationOf: (node) => (node === OWN.node ? OWN.creation : 0),
+      creationOf: (node) => (node === OWN.node || node.text.startsWith("pod") ? OWN.creation : 0),
       trusts: () => false,
     });
   }
@@ -249,4 +249,59 @@ it("a full disk stops neither startup nor the bridge, keeps the old file, and is
   await expect.poll(() => state.problem).toBeUndefined();
   expect(readFileSync(path, "utf8")).not.toBe(old);
   await close();
+});
+
+const pidOn = (name: string): Pid => new Pid(atom(`${name}@h`), 60, 0, 7);
+const namesIn = (nodes: string[][]): string[] => nodes.map(([, , node]) => node.split("@")[0]);
+
+it("saves the entries in the order of their use, also if nothing else has changed", async () => {
+  const path = join(folder, "state");
+  const saved = () => namesIn(JSON.parse(readFileSync(path, "utf8")).clusters.billing.nodes);
+  const first = await run(path);
+  const [a, b] = ["a", "b", "c"].map((name) => first.there.pid(pidOn(name)));
+  await first.close();
+  expect(saved()).toEqual(["a", "b", "c"]);
+
+  const second = await run(path);
+  second.back.pid(b);
+  second.back.pid(a);
+  await second.close();
+  expect(saved()).toEqual(["c", "b", "a"]);
+
+  const third = await run(path);
+  third.there.pid(pidOn("c"));
+  await third.close();
+  expect(saved()).toEqual(["b", "a", "c"]);
+});
+
+it.each(["before", "after"])(
+  "a pid that was used just %s a restart outlives departed nodes",
+  async (when) => {
+    const path = join(folder, "state");
+    const first = await run(path);
+    const proxy = first.there.pid(pidOn("lasting"));
+    const [departed] = mention(first.there, 2100);
+    if (when === "before") first.back.pid(proxy);
+    await first.close();
+
+    const second = await run(path);
+    if (when === "after") second.back.pid(proxy);
+    for (let i = 0; i < 16; i++) second.there.pid(pidOn(`pod${i}`));
+    expect(second.back.pid(departed).node).toBe(atom("bridge@shop"));
+    expect(second.back.pid(proxy)).toEqual(pidOn("lasting"));
+    await second.close();
+  },
+);
+
+it("a pid in use survives a takeover, however old its node is", async () => {
+  const store = { state: undefined as string | undefined };
+  const first = await run(undefined, { secret: SECRET, store });
+  const proxy = first.there.pid(pidOn("lasting"));
+  mention(first.there, 600);
+  first.back.pid(proxy);
+  await first.close();
+
+  const second = await run(undefined, { secret: SECRET, store });
+  expect(second.back.pid(proxy)).toEqual(pidOn("lasting"));
+  await second.close();
 });

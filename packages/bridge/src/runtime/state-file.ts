@@ -201,7 +201,7 @@ export class StateFile {
 
   /**
    * Computes a fingerprint that changes whenever the state changes. A cheap summary is enough, because entries are only
-   * added or removed, and their ranges only grow.
+   * added, removed or used, and their ranges only grow.
    */
   async #fingerprint(): Promise<string> {
     const extents: string[] = [];
@@ -211,7 +211,7 @@ export class StateFile {
         for (const { range } of batch)
           for (let at = 0; at < range.length; at += 2)
             width += (range[at + 1] as number) - (range[at] as number);
-      extents.push(`${id} ${map.lastIndex} ${map.version} ${width}`);
+      extents.push(`${id} ${map.lastIndex} ${map.version} ${map.uses} ${width}`);
     }
     return extents.join();
   }
@@ -223,7 +223,8 @@ export class StateFile {
     for (const [id, map] of this.#maps) {
       yield `${separator}${JSON.stringify(id)}:{"next":${nextOf(map)},"nodes":[`;
       separator = "";
-      for await (const batch of inBatches(map.entries)) {
+      // The next run forgets the first entries first.
+      for await (const batch of inBatches(map.inOrderOfUse())) {
         yield separator +
           this.#nodes(batch)
             .map((one) => JSON.stringify(one))
@@ -243,14 +244,14 @@ export class StateFile {
     });
   }
 
-  /** Publishes the newest entries for a standby bridge that may take over. */
+  /** Publishes the most recently used entries for a standby bridge that may take over. */
   async #publish({ store }: TakeoverOptions): Promise<void> {
     const newest = new Map<string, RemoteNode<ClusterNames>[]>();
     for (const [id, map] of this.#maps) {
       // Only the last entries are published, so put the connected nodes last. Otherwise a peer could push them out by
       // mentioning many made-up nodes.
       const [connected, others]: [RemoteNode<ClusterNames>[], RemoteNode<ClusterNames>[]] = [[], []];
-      for await (const batch of inBatches(map.entries))
+      for await (const batch of inBatches(map.inOrderOfUse()))
         for (const one of batch) (isConnected(one) ? connected : others).push(one);
       newest.set(id, [...others, ...connected]);
     }
