@@ -19,7 +19,8 @@ export function validitiesIn(pem: Pem): Validity[] {
 
 /**
  * Finds the CA whose expiry will end our connections. That is the one which signed `own`, even if its successor is
- * already trusted, or a CA above it that expires sooner. If none signed `own`, it is the one that expires last.
+ * already trusted, or a CA above it that expires sooner. If none signed `own`, or the runtime cannot tell,
+ * it is the one that expires last.
  * @param own our certificates, each followed by its chain
  * @returns its validity, and the position of its file in `files`
  */
@@ -49,9 +50,14 @@ function pathToRoot(
 ): X509Certificate[] {
   const candidates = [...trusted, ...chain];
   const path = new Set(chain.slice(0, 1));
-  for (const link of path) {
-    const signer = candidates.find((one) => link.checkIssued(one) && link.verify(one.publicKey));
-    if (signer !== undefined) path.add(signer);
+  try {
+    for (const link of path) {
+      const signer = candidates.find((one) => link.checkIssued(one) && link.verify(one.publicKey));
+      if (signer !== undefined) path.add(signer);
+    }
+  } catch {
+    // Deno 2.5 has these methods, but they throw.
+    return [];
   }
   return [...path];
 }

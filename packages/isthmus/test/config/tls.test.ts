@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -109,6 +110,23 @@ describe("the dates of a certificate", () => {
     } finally {
       vi.useRealTimers();
     }
+  });
+
+  it("watch the CA that expires last if the runtime cannot check a signer", async () => {
+    const script = "openssl req -x509 -key ca.key -out lasting.pem -days 90 -subj /CN=lasting";
+    execFileSync("sh", ["-ec", script], { cwd: made.folder });
+    const watched = async () => {
+      const { certificates } = await parse(
+        "{ certificate: node.pem, key: node.key, ca: [ca.pem, lasting.pem] }",
+      );
+      return certificates.at(-1)!.key;
+    };
+    expect(await watched()).toBe("clusters.shop.tls.ca[0]");
+
+    using _unimplemented = vi.spyOn(X509Certificate.prototype, "checkIssued").mockImplementation(() => {
+      throw new Error("Not implemented: crypto.X509Certificate.prototype.checkIssued");
+    });
+    expect(await watched()).toBe("clusters.shop.tls.ca[1]");
   });
 
   it("come from the first certificate of a chain to expire, and from the last CA to expire", async () => {
