@@ -2,7 +2,7 @@
 // functions too would overload the remaining nodes. So this tells which functions a node's errors concern.
 
 /** One error can be an ordinary result. */
-const ERRORS_IN_A_ROW = 2;
+export const ERRORS_IN_A_ROW = 2;
 /** If this many functions begin to give errors without a good result in between, the cause is the node. */
 export const WHOLE_NODE = 5;
 /** The callers of a pattern can make up functions. */

@@ -10,7 +10,9 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
+import { NodeCounts } from "../traffic/node-counts.ts";
 import type { Traffic } from "../traffic/traffic.ts";
+import { ERRORS_IN_A_ROW } from "./erring-functions.ts";
 import { LongPolls } from "./long-polls.ts";
 import { type CallBatch, NodeLoad } from "./node-load.ts";
 
@@ -23,6 +25,10 @@ const MIN_ERRORS = 3;
 const SIGNIFICANT_Z = 2.5;
 /** A throttled node keeps at least this fraction of its even share. */
 const MIN_WEIGHT = 0.1;
+/** A node has a backlog if it runs this many more casts than another node. */
+export const BACKLOG = 10;
+/** A successful call shows for this long that its node works. */
+const RECENT_MS = 30_000;
 
 type Results = Pick<NodeLoad, "results" | "errors">;
 
@@ -30,6 +36,8 @@ type Results = Pick<NodeLoad, "results" | "errors">;
 export class ServiceLoad {
   readonly nodes = new Map<Atom, NodeLoad>();
   readonly longPolls = new LongPolls();
+  /** The casts that are on their way or running. One that hangs stops counting after a minute. */
+  readonly casts = new NodeCounts();
   failures = 0;
   readonly #clock: Clock;
   #calls = 0;
@@ -65,6 +73,13 @@ export class ServiceLoad {
   mustWait(node: Atom, mfa: string): boolean {
     const load = this.nodes.get(node);
     return load !== undefined && this.#calls - load.lastCall < load.spacing && load.erring.includes(mfa);
+  }
+
+  /** Whether recent calls show that a node works. Having few casts does not, because they may fail at once. */
+  succeeds(node: Atom): boolean {
+    const load = this.nodes.get(node);
+    if (load === undefined || load.spacing > 0) return false;
+    return load.errorsInARow < ERRORS_IN_A_ROW && this.#reviewedAt - load.succeededAt < RECENT_MS;
   }
 
   /** Call this before a node is chosen. */

@@ -1,4 +1,4 @@
-// A cast adds no load and has no result, so `least_busy` cannot judge where it should go.
+// A cast has no result, so under `least_busy` casts take turns. `cast-backlogs.test.ts` has the exception.
 import { expect, it } from "vitest";
 import { declines, hangs, OK, raises, routesOf, startService } from "./service.ts";
 
