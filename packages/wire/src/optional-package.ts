@@ -1,5 +1,10 @@
 import { IsthmusError } from "./errors.ts";
 
+/** Write `import("name").catch(rethrow)`. A bundler then includes the package if it is installed, but does not need it. */
+export function rethrow(error: unknown): never {
+  throw error;
+}
+
 /**
  * Loads an npm package that only some users need.
  * @param user the feature that needs the package, worded as the start of a sentence, such as "The strategy ec2"

@@ -5,6 +5,7 @@
 // substitutes the service's name.
 
 import { loadOptional } from "@isthmus/wire";
+import { rethrow } from "@isthmus/wire/internal";
 import * as v from "valibot";
 import { strategiesError } from "../errors.ts";
 import { httpJson } from "../http/http-client.ts";
@@ -60,7 +61,9 @@ export async function locateAws(
   options: AwsOptions,
 ): Promise<{ url: URL; signer: Signer }> {
   const who = `The strategy ${service.strategy}`;
-  const sdk = await loadOptional(who, "@aws-sdk/client-ec2", () => import("@aws-sdk/client-ec2"));
+  const sdk = await loadOptional(who, "@aws-sdk/client-ec2", () =>
+    import("@aws-sdk/client-ec2").catch(rethrow),
+  );
   // The AWS CLI reads AWS_DEFAULT_REGION, but the JavaScript SDK does not.
   const given = options.region || process.env["AWS_REGION"] || process.env["AWS_DEFAULT_REGION"];
   const { config } = new sdk.EC2Client({ serviceId: service.id, ...(given && { region: given }) });
