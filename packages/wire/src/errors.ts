@@ -35,6 +35,9 @@ export class IsthmusError extends Error {
   }
 }
 
+// A bundler may rename the class, and Node.js prints the name of an uncaught error's class.
+Object.defineProperty(IsthmusError, "name", { value: "IsthmusError" });
+
 /**
  * In an uncaught error, Node.js ignores how a value wants to be printed, and would show the internal fields of every atom.
  * It does not call getters, so such values get one. `console.log` and loggers still show them.

@@ -1,11 +1,12 @@
 import { Atom, atom, equals, type Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
+import { forCaller } from "../caller-errors.ts";
 import { coreError } from "../errors.ts";
 import { addressText, nameAtom, type ProcessAddress, resolveProcess, toAtom } from "../process/address.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
 import type { ProcessContext } from "../process/context.ts";
 import type { Process } from "../process/process.ts";
-import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, downError } from "./gen-call.ts";
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, downError, unreachableAdvice } from "./gen-call.ts";
 import type { ProcessTable } from "./process-table.ts";
 
 const NOTIFY = atom("notify");
@@ -16,6 +17,9 @@ const WHICH_HANDLERS = atom("which_handlers");
 /** Identifies an event handler, either by its module (such as `Elixir.MyApp.Alarms`) or as `{Module, Id}`. */
 export type EventHandler = string | Atom | Tuple;
 
+type ManagersContext = Pick<ProcessContext, "self" | "showValuesInErrors"> &
+  Partial<Pick<ProcessContext, "connection">>;
+
 /**
  * Sends events and requests to `gen_event` managers on any node, and connects first if necessary. Events to one manager
  * arrive in order.
@@ -25,14 +29,14 @@ export type EventHandler = string | Atom | Tuple;
  */
 export class EventManagers {
   readonly #table: Pick<ProcessTable, "spawn" | "send" | "outbound">;
-  readonly #context: Pick<ProcessContext, "self" | "showValuesInErrors">;
+  readonly #context: ManagersContext;
 
   /**
    * @param self the node's name, or an object that provides its current name
    * @param table the node's processes
    */
   constructor(
-    self: string | Atom | Pick<ProcessContext, "self" | "showValuesInErrors">,
+    self: string | Atom | ManagersContext,
     table: Pick<ProcessTable, "spawn" | "send" | "outbound">,
   ) {
     this.#context = typeof self === "string" || self instanceof Atom ? { self: toAtom(self) } : self;
@@ -99,7 +103,9 @@ export class EventManagers {
       });
       return (await Promise.race([answer, down])).elements[1] as Term;
     } catch (error) {
-      throw failure(error, what, caller, timeoutMs);
+      const { self, connection } = this.#context;
+      const advice = connection && unreachableAdvice({ self, connection }, target.node);
+      throw forCaller(failure(error, what, caller, timeoutMs, advice), signal);
     } finally {
       if (caller.alive) caller.exit();
     }
@@ -111,14 +117,18 @@ function isAnswer(message: Term, ref: Reference): boolean {
   return message instanceof Tuple && message.size === 2 && equals(message.elements[0] as Term, ref);
 }
 
-function failure(error: unknown, what: string, caller: Process, timeoutMs: number): unknown {
+function failure(
+  error: unknown,
+  what: string,
+  caller: Process,
+  timeoutMs: number,
+  advice = "Check the event manager, or raise timeoutMs.",
+): unknown {
   if (!isIsthmusError(error)) return error;
   if (error.code === "RECEIVE_TIMEOUT") {
-    return coreError(
-      "CALL_TIMEOUT",
-      `${what} was not answered within ${timeoutMs} ms. Check the event manager, or raise timeoutMs.`,
-      { context: { timeoutMs } },
-    );
+    return coreError("CALL_TIMEOUT", `${what} was not answered within ${timeoutMs} ms. ${advice}`, {
+      context: { timeoutMs },
+    });
   }
   if (error.code === "PROCESS_DEAD" && caller.exitReason === SHUTDOWN) {
     return coreError(

@@ -1,6 +1,7 @@
 import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
 import { checkIsOptions } from "@isthmus/wire/internal";
+import { forCaller } from "../caller-errors.ts";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
@@ -153,7 +154,11 @@ export class ProcessTable {
     args: readonly Term[],
     options: RemoteSpawnOptions & Pick<TableCallOptions, "as"> = {},
   ): Promise<RemoteProcess> {
-    return spawnOn(this.#as(options.as), this.#runtime, node, module, name, args, options);
+    try {
+      return await spawnOn(this.#as(options.as), this.#runtime, node, module, name, args, options);
+    } catch (error) {
+      throw forCaller(error, options?.signal);
+    }
   }
 
   /**
@@ -192,7 +197,11 @@ export class ProcessTable {
    * `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
    */
   async call(to: ProcessAddress, request: Term, options: TableCallOptions = {}): Promise<Term> {
-    return genCall(this.#as(options.as), this.#runtime, to, request, options);
+    try {
+      return await genCall(this.#as(options.as), this.#runtime, to, request, options);
+    } catch (error) {
+      throw forCaller(error, options?.signal);
+    }
   }
 
   /** Sends a cast, like `gen_server:cast`. @throws IsthmusError `NODE_CLOSED`, or a code of `@isthmus/etf` */
@@ -208,7 +217,7 @@ export class ProcessTable {
     args: readonly Term[],
     options: CallOptions = {},
   ): Promise<Term> {
-    return this.erpc.rpc(node, module, name, args, options);
+    return await this.erpc.rpc(node, module, name, args, options);
   }
 
   /**

@@ -52,7 +52,8 @@ export function spawnOn(
     const wanted = [...(link ? [LINK] : []), ...(monitor === undefined ? [] : [MONITOR])];
     const ref = runtime.registry.references.next();
     const { pid: from, groupLeader } = process;
-    const call = new PendingCall(process, runtime, options, what, reject);
+    const call = new PendingCall(process, runtime, options, what, on, reject);
+    call.isUnconfirmed = true;
     const replied = (flags: number, result: Pid | Atom): void => {
       const late = !call.settle();
       if (!(result instanceof Pid)) {

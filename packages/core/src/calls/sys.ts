@@ -1,4 +1,5 @@
 import { atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import { forCaller } from "../caller-errors.ts";
 import { coreError } from "../errors.ts";
 import type { ProcessAddress } from "../process/address.ts";
 import { ERROR, OK } from "../process/atoms.ts";
@@ -46,7 +47,8 @@ export class SystemCalls {
     if (!(answer instanceof Tuple) || answer.size !== 2) return answer;
     const [what, value] = answer.elements;
     if (what === OK) return value as Term;
-    if (what === ERROR && value instanceof Tuple && value.elements[0] === CALLBACK_FAILED)
+    const [problem] = what === ERROR && value instanceof Tuple ? value.elements : [];
+    if (problem === CALLBACK_FAILED || problem === UNKNOWN)
       throw refused(this.#runtime.context, "get_state", answer);
     return answer;
   }
@@ -79,8 +81,12 @@ export class SystemCalls {
     if (answer !== OK) throw refused(context, describeSafely(request, context), answer);
   }
 
-  #request(of: ProcessAddress, request: Term, options: CallOptions | undefined): Promise<Term> {
-    return genCall(this.#caller(), this.#runtime, of, request, options, SYSTEM);
+  async #request(of: ProcessAddress, request: Term, options: CallOptions | undefined): Promise<Term> {
+    try {
+      return await genCall(this.#caller(), this.#runtime, of, request, options, SYSTEM);
+    } catch (error) {
+      throw forCaller(error, options?.signal);
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Term } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
+import { forCaller } from "../caller-errors.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
 import { Mailbox, type ReceiveOptions } from "./mailbox.ts";
@@ -58,10 +59,14 @@ export class Inbox {
 
   /** See {@link Mailbox.receive}. */
   async receive(options: ReceiveOptions): Promise<Term> {
-    const message = await this.#mailbox.receive(options);
-    if (this.size === 0) this.#reported = false;
-    if (this.#paused.size > 0 && this.size <= this.#pauseAt / 2) this.#resume();
-    return message;
+    try {
+      const message = await this.#mailbox.receive(options);
+      if (this.size === 0) this.#reported = false;
+      if (this.#paused.size > 0 && this.size <= this.#pauseAt / 2) this.#resume();
+      return message;
+    } catch (error) {
+      throw forCaller(error, options?.signal);
+    }
   }
 
   /**

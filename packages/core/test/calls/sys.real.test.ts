@@ -28,6 +28,11 @@ eachOtp("a BEAM and we", ({ otp, release }) => {
       expect(status.elements[1]).toBeInstanceOf(Pid);
     });
 
+    it("fail if the process does not know the request", async () => {
+      const state = table.sys.getState({ name: "code_server", node: BEAM });
+      await expect(state).rejects.toMatchObject({ code: "SYS_REFUSED" });
+    });
+
     it("suspends and resumes", async () => {
       await table.sys.suspend(orders);
       await expect(table.call(orders, atom("whoami"), { timeoutMs: 50 })).rejects.toMatchObject({

@@ -63,7 +63,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       const echo = tuple(atom("echo"), 1);
       // this call has a pid with the old name
       const call = first.call({ name: "orders", node: BEAM }, echo);
-      await expect(call).rejects.toThrow(`Another node has taken the name ${before}`);
+      await expect(call).rejects.toThrow(`This node was called ${before} until it lost its connection`);
       expect(first.name).not.toBe(before);
       expect(await first.call({ name: "orders", node: BEAM }, echo)).toBe(1);
       expect(server.pid.node.text).toBe(first.name);
