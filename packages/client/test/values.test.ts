@@ -251,3 +251,8 @@ it.each([-9999, -400, -301, -1, 0, 99, 100, 9999])("a DateTime keeps the year %i
 
   expect(fromTerm(toTerm(date))).toEqual(date);
 });
+
+it("inspectTerm prints a value as it is sent", () => {
+  expect(inspectTerm([tuple(1, tuple(2)), keyword({ a: 1 })] as never)).toBe("[{1, {2}}, [{a, 1}]]");
+  expect(inspectTerm(tuple(Symbol()) as never)).toBe("[#NotATerm<symbol>]");
+});

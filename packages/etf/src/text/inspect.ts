@@ -1,4 +1,5 @@
 import { bytesOfText, isUtf8, textOf } from "#platform";
+import { clientValues } from "../client-values.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
 import type { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
@@ -75,6 +76,7 @@ export function inspectTerm(term: Term, options: InspectOptions = {}): string {
   let out = "";
   let current: Term = term;
   for (;;) {
+    current = asSent(current);
     const shown: Shown = options.replace?.(current) ?? show(current, style, limit - out.length);
     if (typeof shown === "string") {
       out += shown;
@@ -94,6 +96,17 @@ export function inspectTerm(term: Term, options: InspectOptions = {}): string {
     out += frame.before(frame.next);
     if (frame.skip?.(frame.next) === true) frame.next++;
     current = frame.items[frame.next++] as Term;
+  }
+}
+
+/** The client's `tuple(1, 2)` is an array, but is sent as a tuple. */
+function asSent(value: Term): Term {
+  if (typeof value !== "object" || value === null) return value;
+  try {
+    return clientValues.toTerm?.(value) ?? value;
+  } catch {
+    // Error messages print values that cannot be sent, so printing must not fail.
+    return value;
   }
 }
 

@@ -71,6 +71,10 @@ export class TextScanner {
 
   /** Reads the text up to the closing `quote`, and decodes its escape sequences. */
   quoted(quote: string): string {
+    // Erlang would otherwise join the three quotes' strings, and keep the indentation that OTP 27 removes.
+    if (this.text.startsWith(quote + quote, this.at))
+      throw this.error("triple-quoted strings are not supported, so write an ordinary string");
+
     let out = "";
     for (;;) {
       const character = this.text[this.at];
