@@ -27,8 +27,8 @@ export const localEpmd = defineStrategy({
   options: OPTIONS,
   create({ names, host, epmdHost, epmdPort: port, pollingInterval: intervalMs, timeout: timeoutMs }) {
     const epmd = { host: epmdHost, timeoutMs, ...(port === undefined ? {} : { port }) };
-    return pollingStrategy(({ self, clock }) => {
-      const nodesHost = host ?? parseNodeName(self).host;
+    return pollingStrategy(({ self, clock, assumeHost }) => {
+      const nodesHost = host ?? assumeHost?.() ?? parseNodeName(self).host;
       return {
         intervalMs,
         wanted: names?.join(", "),
