@@ -70,7 +70,25 @@ function othersRepeat(flat: readonly Term[], map: TermMap | undefined): boolean 
   return false;
 }
 
+/** Whether the keys are bytes in strictly ascending order, which is how a BEAM sends those of a small map. */
+function isAscending(keys: readonly (Uint8Array | string)[]): boolean {
+  for (let i = 1; i < keys.length; i++) {
+    const before = keys[i - 1] as Uint8Array | string;
+    const key = keys[i] as Uint8Array | string;
+    if (typeof before === "string" || typeof key === "string" || !isBefore(before, key)) return false;
+  }
+  return true;
+}
+
+function isBefore(one: Uint8Array, other: Uint8Array): boolean {
+  const common = Math.min(one.length, other.length);
+  let at = 0;
+  while (at < common && one[at] === other[at]) at++;
+  return at < common ? (one[at] as number) < (other[at] as number) : one.length < other.length;
+}
+
 function binariesRepeat(keys: readonly (Uint8Array | string)[]): boolean {
+  if (isAscending(keys)) return false;
   if (keys.length <= PAIRWISE_LIMIT) {
     for (let i = 1; i < keys.length; i++) {
       for (let k = 0; k < i; k++) {

@@ -111,3 +111,21 @@ describe("keys", () => {
     }
   });
 });
+
+it("finds a repeated string key among keys in any order", () => {
+  const texts = ["", "a", "a\0", "ab", "b", "é"];
+  const padding = Array.from({ length: 8 }, (_, i) => `ü${i}`);
+  for (const first of texts)
+    for (const second of texts)
+      for (const third of texts)
+        for (const rest of [[], padding]) {
+          const all = [first, second, third, ...rest];
+          const entries = all.map((text) => Buffer.concat([encode(text).subarray(1), Buffer.of(106)]));
+          const bytes = Buffer.concat([Buffer.of(131, 116, 0, 0, 0, all.length), ...entries]);
+          const expected = new Set(all).size < all.length ? "ETF_DUPLICATE_KEY" : undefined;
+          expect(
+            codeOf(() => decode(bytes)),
+            all.join(),
+          ).toBe(expected);
+        }
+});
