@@ -71,6 +71,7 @@ const WAYS = {
   pid: text("pid"),
   alias: text("alias"),
 };
+const FIELDS = ["id", "name", "total", "status", "items", "note"].map(text);
 const OPTIONS = ["link", "monitor"].map(text);
 
 /** Forms of messages that OTP's behaviours and drivers act on. */
@@ -101,6 +102,8 @@ export class Inputs extends RandomTerms {
   readonly #recorded: readonly Buffer[];
   readonly #rough: boolean;
   readonly #crashesOnArity: boolean;
+  /** Whether the next term of the current message is a list of rows. */
+  #hasRows = false;
 
   constructor(options: {
     readonly known: Known;
@@ -351,6 +354,7 @@ export class Inputs extends RandomTerms {
     const kind = this.below(100);
     this.unreadable = kind < 88 ? 0 : 12;
     this.fuel = this.once(200) ? 600 : this.once(4) ? 30 : this.below(8);
+    this.#hasRows = this.once(6);
     if (kind < 68) this.#allowedMessage();
     else if (kind < 84) this.pick(FORMS)(this);
     else if (kind < 90) this.raw(this.pick(this.#recorded));
@@ -363,6 +367,49 @@ export class Inputs extends RandomTerms {
       if (this.at === start) this.u8(106);
     }
     this.unreadable = 0;
+    this.#hasRows = false;
+  }
+
+  /** Random terms are rarely plain data, so some messages have rows, as an application sends them. */
+  override term(): void {
+    if (!this.#hasRows) {
+      super.term();
+      return;
+    }
+
+    this.#hasRows = false;
+    this.tuple(1);
+    const count = 1 + this.below(4);
+    this.tag(108);
+    this.u32(count);
+    for (let i = 0; i < count; i++) this.#row(0);
+    this.tag(106);
+  }
+
+  /** A map of plain data. Now and then, a key comes twice or a value is any term. */
+  #row(depth: number): void {
+    const size = 1 + this.below(FIELDS.length);
+    const hasStringKeys = this.once(4);
+    this.tag(116);
+    this.u32(size);
+
+    for (let i = 0; i < size; i++) {
+      const key = FIELDS[this.once(60) ? 0 : i]!;
+      if (hasStringKeys) this.#binary(key);
+      else this.atom(key, this.once(40) ? undefined : 119);
+
+      if (this.once(10)) this.term();
+      else if (depth < 2 && this.once(6)) this.#row(depth + 1);
+      else if (this.once(3)) this.atom(this.pick(FIELDS), 119);
+      else if (this.once(2)) this.#binary(key);
+      else this.#small(this.below(256));
+    }
+  }
+
+  #binary(bytes: Buffer): void {
+    this.tag(109);
+    this.u32(bytes.length);
+    this.raw(bytes);
   }
 
   #allowedMessage(): void {
