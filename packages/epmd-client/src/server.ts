@@ -5,6 +5,7 @@ import {
   connectionClock,
   guarded,
   guardedLogger,
+  requireShape,
   warnOfLimits,
 } from "@isthmus/wire/internal";
 import { listNames } from "./client.ts";
@@ -340,13 +341,16 @@ const ENSURE_ATTEMPTS = 3;
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
   const environment = epmdEnvironment();
   // Passing the default port in place of the options has always worked.
-  if ((options as unknown) !== environment.port)
+  if ((options as unknown) !== environment.port) {
     checkIsOptions(
       options,
       "The server's options",
       '{ addresses: ["10.0.0.5"], port: 4369 }',
       "EPMD_OPTIONS_INVALID",
     );
+    // Without `addresses`, the server listens on all of them.
+    requireShape(options, { keys: { addresses: "any" }, restricting: ["addresses"] }, "EPMD_OPTIONS_INVALID");
+  }
 
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const wanted = options.addresses ?? environment.addresses;

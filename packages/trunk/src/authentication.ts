@@ -1,8 +1,10 @@
 // Checks a site's credentials, and computes the proofs with which two sites show that they know their shared secret.
 
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
+import { requireShape } from "@isthmus/wire/internal";
 import { isName } from "./codec.ts";
 import { trunkError } from "./errors.ts";
+import { CREDENTIALS_SHAPE } from "./option-shapes.ts";
 import type { Resumption } from "./protocol.ts";
 
 /** The minimum length of a secret, in bytes. */
@@ -27,6 +29,7 @@ export interface Credentials {
 
 /** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
 export function credentials(options: CredentialOptions): Credentials {
+  requireShape(options, CREDENTIALS_SHAPE, "TRUNK_OPTIONS_INVALID");
   const { certificate = false } = options;
   if (options.secret === undefined) {
     if (certificate) return { secret: undefined, certificate };

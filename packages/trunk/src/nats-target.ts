@@ -1,6 +1,8 @@
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import { requireShape } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
+import { NATS_SHAPE } from "./option-shapes.ts";
 
 /** How to reach NATS. */
 export interface NatsOptions {
@@ -29,10 +31,12 @@ export interface NatsOptions {
  * only their host and port.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
-export function natsTarget({ servers, token, user, password, tls }: NatsOptions): {
+export function natsTarget(options: NatsOptions): {
   readonly servers: readonly string[];
   readonly tls?: object;
 } {
+  requireShape(options, NATS_SHAPE, "TRUNK_OPTIONS_INVALID");
+  const { servers, token, user, password, tls } = options;
   const urls = [servers].flat().map(parseServer);
   const logins = new Map(
     urls.map(({ username, password }) => [`${username}:${password}`, { username, password }]),

@@ -5,10 +5,11 @@ import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Logger } from "@isthmus/wire";
 import { closeOldestFirst, onlyRequest, readInTurns, silentLogger, takeTurn } from "@isthmus/wire";
-import { guardedLogger, warnOfLimits } from "@isthmus/wire/internal";
+import { guardedLogger, requireShape, warnOfLimits } from "@isthmus/wire/internal";
 import { WebSocketServer } from "ws";
 import type { TrunkAcceptor } from "./acceptor.ts";
 import { trunkError } from "./errors.ts";
+import { LISTENER_SHAPE } from "./option-shapes.ts";
 import { SUBPROTOCOL } from "./protocol.ts";
 import { WEB_SOCKET_OPTIONS, WebSocketWire } from "./ws-wire.ts";
 
@@ -65,6 +66,7 @@ const REQUEST_MS = 10_000;
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID` when it cannot listen, or the certificate is not valid
  */
 export async function startWebSocketListener(options: WebSocketListenerOptions): Promise<WebSocketListener> {
+  requireShape(options, LISTENER_SHAPE, "TRUNK_OPTIONS_INVALID");
   const { acceptor, host = "0.0.0.0", port = 0, path = "/trunk" } = options;
   const logger = guardedLogger(options.logger ?? silentLogger);
   const webSockets = new WebSocketServer({

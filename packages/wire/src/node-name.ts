@@ -92,6 +92,23 @@ export function refusedByBeam(full: string): string | undefined {
   );
 }
 
+/** This machine, as the host of a long and of a short node name. */
+export const LOOPBACK_HOST = { long: "127.0.0.1", short: "localhost" } as const;
+
+/**
+ * A multicast address that is reserved for documentation (RFC 6676). Linux, macOS and the BSDs refuse a TCP
+ * connection to it without sending a packet, whereas the BSDs may dial a broadcast address. Written as one number,
+ * it is a short name that needs no lookup.
+ */
+export const UNDIALABLE_HOST = { long: "233.252.0.1", short: "3925606401" } as const;
+
+/** The host from which discovery may draw conclusions about the machine of our own node. */
+export function ownHost(self: string): string {
+  const { host } = parseNodeName(self);
+  if (host === UNDIALABLE_HOST.long) return LOOPBACK_HOST.long;
+  return host === UNDIALABLE_HOST.short ? LOOPBACK_HOST.short : host;
+}
+
 /** Whether `host` is a loopback name or address. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
