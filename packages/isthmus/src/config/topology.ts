@@ -41,17 +41,24 @@ export interface TopologyConfig extends Omit<TopologySpecification, "hooks"> {
   readonly config: Readonly<Record<string, unknown>>;
 }
 
-/** Reads a topology, and creates its strategy once to check its name and options. */
+/** The strategies whose `announce` is on by default. */
+const ANNOUNCING: readonly string[] = ["gossip", "postgres", "etcd"];
+
+/**
+ * Reads a topology, and creates its strategy once to check its name and options.
+ * @param canBeDialed false if other nodes would dial our name in vain, so that it is better not announced
+ */
 export async function readTopology(
   reader: ConfigReader,
   { strategy, config, removal, guard, compat }: TopologyEntries,
   path: OptionPath,
+  canBeDialed = true,
 ): Promise<TopologyConfig> {
   // For compatibility with earlier releases, setting `guard` or `compat` also makes the topology disconnect removed nodes.
   const closes = guard !== undefined || compat;
   return {
     strategy,
-    config: await readOptions(reader, strategy, config, path),
+    config: await readOptions(reader, strategy, config, path, canBeDialed),
     compat,
     removal: removal ?? (closes ? "immediately" : "when_lost"),
     ...(guard && { guard: camelCased(guard) }),
@@ -63,12 +70,14 @@ async function readOptions(
   name: string,
   config: Readonly<Record<string, unknown>>,
   path: OptionPath,
+  canBeDialed: boolean,
 ): Promise<TopologyConfig["config"]> {
   try {
     const factory = await loadStrategy(name);
     const options = strategyOptions(reader, factory.options ?? {}, config, [...path, "config"]);
     factory.from(options);
-    return options;
+    if (canBeDialed || !ANNOUNCING.includes(factory.strategyName)) return options;
+    return { ...options, announce: options["announce"] ?? false };
   } catch (error) {
     if (!isIsthmusError(error)) throw error;
     if (error.code === "STRATEGY_UNKNOWN") {

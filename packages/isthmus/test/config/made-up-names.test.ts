@@ -42,7 +42,6 @@ it.each([{}, { admin: undefined }])("keeps the name when a reload changes the co
 
 it.each([
   [{}, { discovery: { hosts: ["shop@web1"] } }],
-  [{}, { discovery: { ports: { "shop@web1": 9100 } } }],
   [{}, { discovery: { strategy: "epmd", config: { hosts: "shop@web1,shop@web2" } } }],
   [{ routes: [{ from: "billing", to: "shop", name: "orders", node: "shop@web1" }] }, {}],
 ])("takes a short name beside short names: %j %j", async (top, shop) => {
@@ -113,3 +112,39 @@ it("makes up a name in a file that two sites share", async () => {
   expect(ownCluster(clusters, "shop").node).toMatch(/^isthmus_shop_/);
   expect(clusters["billing"]).toEqual({ site: "b" });
 });
+
+it.each([
+  [{ ...BY_DNS, port: 6789 }, "233.252.0.1"],
+  [{ port: 6789, hosts: ["shop@web1"] }, "3925606401"],
+  [{ ports: { "shop@10.0.0.1": 6789 } }, "233.252.0.1"],
+  [{ ports: { "shop@web1": 9100 } }, "3925606401"],
+  [
+    { topologies: { web: { strategy: "consul", config: { service: "shop", use_port: true } } } },
+    "233.252.0.1",
+  ],
+  [{ strategy: "consul", config: { service: "shop", use_port: false } }, "127.0.0.1"],
+])("keeps a node without epmd from dialing itself: %j", async (discovery, host) => {
+  expect((await nameOf({}, { discovery })).split("@")[1]).toBe(host);
+  expect(await nameOf({}, { discovery, node: `given@${host.includes(".") ? "10.0.0.5" : "gw"}` })).toMatch(
+    /^given@(10|gw)/,
+  );
+});
+
+it.each(["gossip", "postgres", "etcd"])(
+  "announces a bridge by %s only if nodes can dial it",
+  async (strategy) => {
+    const base = { gossip: {}, postgres: { url: "postgres://db/shop" }, etcd: { prefix: "/shop" } }[strategy];
+    const announce = async (shop: object, more: object = {}, config: object = {}) => {
+      const discovery = { strategy, config: { ...base, ...config }, ...more };
+      const { clusters } = await parse({}, { ...shop, discovery });
+      return ownCluster(clusters, "shop").discovery.discovery.config.announce ?? true;
+    };
+    const node = "bridge@10.0.0.5";
+
+    expect(await announce({})).toBe(false);
+    expect(await announce({ node }, { port: 6789 })).toBe(false);
+    expect(await announce({}, {}, { announce: true })).toBe(true);
+    expect(await announce({ node })).toBe(true);
+    expect(await announce({ node, listen: { port: 6789 } }, { port: 6789 })).toBe(true);
+  },
+);

@@ -1,5 +1,5 @@
 /** @module @isthmus/strategies/local-epmd */
-import { parseNodeName } from "@isthmus/wire";
+import { ownHost } from "@isthmus/wire/internal";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import type { OptionsInput } from "../options.ts";
@@ -28,7 +28,7 @@ export const localEpmd = defineStrategy({
   create({ names, host, epmdHost, epmdPort: port, pollingInterval: intervalMs, timeout: timeoutMs }) {
     const epmd = { host: epmdHost, timeoutMs, ...(port === undefined ? {} : { port }) };
     return pollingStrategy(({ self, clock, assumeHost }) => {
-      const nodesHost = host ?? assumeHost?.() ?? parseNodeName(self).host;
+      const nodesHost = host ?? assumeHost?.() ?? ownHost(self);
       return {
         intervalMs,
         wanted: names?.join(", "),

@@ -32,6 +32,15 @@ describe("the strategy local-epmd", () => {
     await expect.poll(other.nodes).toEqual(["shop1@10.0.0.1"]);
   });
 
+  it.each([
+    ["233.252.0.1", "127.0.0.1"],
+    ["3925606401", "localhost"],
+  ])("takes a made-up name on %s for one on %s", async (host, loopback) => {
+    const epmd = await epmdOfTest("shop1");
+    const run = runStrategy(localEpmd({ epmdPort: epmd.port }), { self: `isthmus_shop@${host}` });
+    await expect.poll(run.nodes).toEqual([`shop1@${loopback}`]);
+  });
+
   it("uses ERL_EPMD_PORT, asks in rounds, and skips invalid names", async () => {
     const epmd = await epmdOfTest("shop1", "a b");
     vi.stubEnv("ERL_EPMD_PORT", String(epmd.port));
