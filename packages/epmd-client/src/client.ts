@@ -114,7 +114,7 @@ export function discard(socket: Socket): void {
 }
 
 const START_ADVICE =
-  "Check the host and port. To start epmd on that host, start a named node (such as `elixir --name shop1@127.0.0.1`) or run `epmd -daemon`.";
+  "Check the host and port. To start epmd on that host, run `epmd -daemon`, or start a node with `erl -name` or `elixir --name`.";
 
 type Context = Readonly<Record<string, unknown>>;
 

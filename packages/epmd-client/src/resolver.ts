@@ -1,4 +1,4 @@
-import type { NodeName } from "@isthmus/wire";
+import { isIsthmusError, type NodeName } from "@isthmus/wire";
 import { type EpmdRequestOptions, epmdAt, listNames, lookupPort } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
@@ -57,7 +57,7 @@ export function epmdResolver(given: EpmdResolverOptions | string = {}): NodeReso
       port,
       ...(options.family === undefined ? {} : { family: options.family }),
     };
-    const info = await lookupPort(node.name, request);
+    const info = await lookupPort(node.name, request).catch(withPortAdvice);
     if (info === undefined) {
       const known = await listNames(request).catch(() => undefined);
       const names = known?.nodes.map(({ name }) => name) ?? [];
@@ -65,12 +65,23 @@ export function epmdResolver(given: EpmdResolverOptions | string = {}): NodeReso
       const others = names.length > 0 ? ` It has: ${names.slice(0, SHOWN).join(", ")}${more}.` : "";
       throw epmdError(
         "NODE_NOT_REGISTERED",
-        `${epmdAt(host, port)} has no node ${JSON.stringify(node.name)}.${others} Start the node with this name (\`--name\` or \`--sname\`), or check its spelling.`,
+        `${epmdAt(host, port)} has no node ${JSON.stringify(node.name)}.${others} Start the node with this name (\`--name\` or \`--sname\`, or \`-name\` or \`-sname\` in Erlang), or check its spelling. ${PORT_ADVICE}`,
         { context: { node: node.full, host } },
       );
     }
     return { host, port: info.port, highVersion: info.highVersion, lowVersion: info.lowVersion };
   };
+}
+
+const PORT_ADVICE =
+  "If the node runs without epmd, give its distribution port: `--port` on the command line, `discovery.port` for a bridge, `node.port` for `isthmus form`, or a resolver in a program.";
+
+/** The machine answers, but runs no epmd. */
+function withPortAdvice(error: unknown): never {
+  if (!isIsthmusError(error) || (error.cause as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED")
+    throw error;
+  const { cause, context } = error;
+  throw epmdError("EPMD_UNREACHABLE", `${error.message} ${PORT_ADVICE}`, { cause, context });
 }
 
 /** A node's address for {@link staticResolver}. `host` defaults to the host in the node name. */

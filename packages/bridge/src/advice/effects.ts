@@ -50,7 +50,7 @@ const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
 
 const RUNS_CODE = "runs any function that the caller names, so the caller controls the whole node";
 const REACHES_ALL =
-  "reaches every process, including OTP processes that run arbitrary code, so the caller controls the whole node. To reach one server, use a route, which also accepts {:global, name} and {:via, Module, name}";
+  "reaches every process, including OTP processes that run arbitrary code, so the caller controls the whole node. To reach one server, use a route, which also accepts {:global, name} and {:via, Module, name}, or Erlang's {global, name}";
 const FINDS_ALL =
   "can return the pids of processes that you did not export, which the caller can then call. Export a lookup function of your own instead";
 const EVALUATES = "loads or evaluates any code, so the caller controls the whole node";

@@ -9,7 +9,7 @@ export interface ViaName {
 
 const GLOBAL = atom("global");
 const VIA = atom("via");
-const FORMS = "{:global, name} or {:via, Module, name}";
+const FORMS = "{:global, name} or {:via, Module, name} (in Erlang, {global, name} or {via, module, name})";
 
 /** Whether the name of a route is written as a tuple. */
 export function isTuple(name: string): boolean {

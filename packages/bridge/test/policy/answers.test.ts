@@ -106,6 +106,7 @@ describe("a function's failure", () => {
     [`{ref, error, ${KEY_ERROR}, ${STACK}}`, "error KeyError", "Carts:add/2, line 7"],
     ["{ref, error, {badmatch, {a, b, 1, []}}, [{m, f, 1, []}]}", "error badmatch", "m:f/1"],
     [`{ref, exit, {{badarg, ${STACK}}, 1}}`, "exit badarg", "Carts:add/2, line 7"],
+    ["{ref, exit, {declined, {order, alice, 7, []}}}", "exit declined", undefined],
     [`{ref, throw, ${STACK}}`, "throw nocatch", undefined],
     ["{timeout, {m, f, []}}", "exit timeout", undefined],
   ])("%s is logged without its values", (text, kind, at) => {

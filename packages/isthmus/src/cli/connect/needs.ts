@@ -112,15 +112,16 @@ function localName(name: string): Need["find"] {
     if ((wanted.literal ? names : open).some((one) => wanted.matches(one))) return { on: node };
     if (name.trimStart().startsWith("{"))
       return {
-        hint: "The tuple is read as one atom. To have it looked up, write it as {:global, name} or {:via, Module, name}, and add the key 'as' with the name that callers will use.",
+        hint: "The tuple is read as one atom. To have it looked up, write it as {:global, name} or {:via, Module, name}, or in Erlang as {global, name} or {via, module, name}. Also add the key 'as' with the name that callers will use.",
       };
     // A node that is not a BEAM has no `global`.
     const inGlobal =
       wanted.literal && (await call("global", "whereis_name", [atom(wanted.text)]).catch(() => false));
     if (inGlobal instanceof Pid) {
       const written = writtenName(wanted.text).replace(/^[a-z]/, ":$&");
+      const inErlang = written.startsWith(":") ? ` Erlang's spelling, "{global, ${name}}", works too.` : "";
       return {
-        hint: `That name is registered only in global. Write name: "{:global, ${written}}" and as: ${name}.`,
+        hint: `That name is registered only in global. Write name: "{:global, ${written}}" and as: ${name}.${inErlang}`,
       };
     }
     const functions = wanted.literal ? await exportsOf(wanted.text) : undefined;
