@@ -6,6 +6,9 @@ import { atom, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { isMissing, readCookie } from "./config/cookie.ts";
 
+/** How to reach a node. */
+export type NodeAccess = Pick<NodeOptions, "cookie" | "resolver" | "tls" | "showValuesInErrors">;
+
 /** Calls a function on the node, for example `call("application", "get_all_env", [atom("shop")])`. */
 export type CallNode = (module: string, name: string, args: readonly Term[]) => Promise<Term>;
 
@@ -40,7 +43,7 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
  */
 export async function withNode<T>(
   name: string,
-  access: Pick<NodeOptions, "cookie" | "resolver" | "tls" | "showValuesInErrors">,
+  access: NodeAccess,
   use: (node: HiddenNode, call: CallNode) => Promise<T>,
 ): Promise<T> {
   const node = await startNode({ name: { from: name }, ...access });
@@ -50,19 +53,6 @@ export async function withNode<T>(
   } finally {
     await node.close();
   }
-}
-
-/**
- * Connects to a running node, runs `ask`, and disconnects again.
- * @param cookieFile the file that holds the node's cookie. See {@link userCookie} for the default.
- * @throws IsthmusError if the connection or a call fails
- */
-export async function askNode<T>(
-  name: string,
-  cookieFile: string | undefined,
-  ask: (call: CallNode) => Promise<T>,
-): Promise<T> {
-  return withNode(name, { cookie: userCookie(cookieFile) }, (_, call) => ask(call));
 }
 
 /** The registered names of a node. */

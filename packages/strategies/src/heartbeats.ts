@@ -1,3 +1,6 @@
+/** A single discovery listens this much longer than the interval, because a busy node sends its heartbeat late. */
+export const LATE_HEARTBEAT_MS = 250;
+
 /** Tracks the nodes that have sent heartbeats, and the time of each node's last heartbeat in milliseconds. */
 export class Heartbeats {
   readonly #maxNodes: number;

@@ -1,8 +1,9 @@
-// The flags that say how to reach a single node, shared by `ping`, `call`, `init` and `conform`.
+// The flags that say how to reach a single node, shared by all the commands that connect to one.
 import { readFileSync } from "node:fs";
 import type { TlsSide } from "@isthmus/dist-handshake";
 import { epmdResolver, fixedPortResolver, type NodeResolver } from "@isthmus/epmd-client";
 import { IsthmusError } from "@isthmus/wire";
+import { type NodeAccess, userCookie } from "../running-node.ts";
 
 export interface AccessOptions {
   readonly cookieFile?: string;
@@ -13,6 +14,15 @@ export interface AccessOptions {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly tlsServerName?: string;
+}
+
+/** @throws IsthmusError if the cookie or a TLS file cannot be read */
+export function accessOf(
+  options: AccessOptions,
+  cookie: NodeAccess["cookie"] = userCookie(options.cookieFile),
+): NodeAccess {
+  const tls = tlsOf(options);
+  return { cookie, resolver: resolverOf(options), ...(tls && { tls: { dial: tls, accept: tls } }) };
 }
 
 /** Returns a resolver that uses `--port` if it is given, and asks epmd otherwise. */

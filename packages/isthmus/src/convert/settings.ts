@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { atom, decode, type Term, Tuple } from "@isthmus/etf";
 import { readConfigFile } from "../config/named-file.ts";
 import { type IsthmusErrorCode, isthmusError } from "../errors.ts";
-import { askNode } from "../running-node.ts";
+import { type NodeAccess, withNode } from "../running-node.ts";
 
 /** The configuration that an application passes to libcluster or skycluster. */
 export interface Settings {
@@ -121,11 +121,10 @@ function lockedVersion(folder: string): string | undefined {
 
 /**
  * Reads libcluster's configuration from a running node.
- * @param cookieFile the file that holds the node's cookie. By default, the current user's cookie is used
  * @throws IsthmusError if connecting to the node or calling it fails
  */
-export function ask(name: string, cookieFile: string | undefined): Promise<Settings> {
-  return askNode(name, cookieFile, async (call) => {
+export function ask(name: string, access: NodeAccess): Promise<Settings> {
+  return withNode(name, access, async (_, call) => {
     const version = await call("application", "get_key", [atom("libcluster"), atom("vsn")]);
     return {
       options: await call("application", "get_all_env", [atom("libcluster")]),

@@ -9,7 +9,7 @@ const cluster = (id, more) => ({ id, cookie: `${id}_biscuit`, skipped: [], proce
 const starter = (billing, port?) =>
   starterConfig(
     [cluster("shop", { nodes: ["shop1@127.0.0.1"] }), cluster("billing", { nodes: NODES, ...billing })],
-    port,
+    { port },
   );
 const loadUncommented = (text) =>
   parseConfig(text.replace(/^# (routes:| {2}- .* name: )/gm, "$1"), {

@@ -10,6 +10,7 @@ import { startBeam } from "../../../../test/support/beam.ts";
 import { startEpmd } from "../../../../test/support/epmd.ts";
 import { convert } from "../../src/convert/convert.ts";
 import { ask, evaluate } from "../../src/convert/settings.ts";
+import { userCookie } from "../../src/running-node.ts";
 import { checkForm, converted, mixLock } from "./support.ts";
 
 const EPMD = "strategy: Cluster.Strategy.Epmd, config: [hosts: [:shop@h]]";
@@ -741,7 +742,7 @@ it("reads the configuration from a running node", async () => {
     const topology = `[{strategy, 'Elixir.Cluster.Strategy.Gossip'}, {config, [{secret, <<"hush">>}, {if_addr, {0,0,0,0}}]}]`;
     await beam.eval(`application:load({application, libcluster, [{vsn, "3.2.2"}]})`);
     await beam.eval(`application:set_env(libcluster, topologies, [{lan, ${topology}}])`);
-    const yaml = await convert(await ask(name, join(folder, "cookie")), name);
+    const yaml = await convert(await ask(name, { cookie: userCookie(join(folder, "cookie")) }), name);
     expect(yaml).toContain("# These values come from a running node, so they may include secrets.");
     expect(yaml).toMatch(
       /strategy: gossip\n +config:\n +secret: hush\n +if_addr: 0.0.0.0\n +multicast_addr: 230.1.1.251\n$/,

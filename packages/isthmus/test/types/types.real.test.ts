@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { startBeam } from "../../../../test/support/beam.ts";
 import { command } from "../../../../test/support/bridge-command.ts";
 import { startEpmd } from "../../../../test/support/epmd.ts";
-import { askNode } from "../../src/running-node.ts";
+import { userCookie, withNode } from "../../src/running-node.ts";
 import { beamFiles, beamsOfNode, generateTypes } from "../../src/types/generate.ts";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
@@ -174,7 +174,7 @@ it("asks a running node for an application, and reports modules without debug in
   const cookie = join(folder, "cookie");
   writeFileSync(cookie, "types", { mode: 0o600 });
   const make = (...names: string[]) =>
-    askNode("shop1@127.0.0.1", cookie, async (call) =>
+    withNode("shop1@127.0.0.1", { cookie: userCookie(cookie) }, async (_, call) =>
       generateTypes(await beamsOfNode(names, call), "elixir"),
     );
   const before = process.env["ERL_EPMD_PORT"];

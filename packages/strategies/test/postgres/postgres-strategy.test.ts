@@ -1,6 +1,7 @@
 import type { Discovery } from "@isthmus/strategies";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { LATE_HEARTBEAT_MS } from "../../src/heartbeats.ts";
 import type { ConnectionEvents } from "../../src/postgres/connection.ts";
 import { PostgresStrategy, type PostgresStrategyOptions } from "../../src/postgres/postgres-strategy.ts";
 import { recordingLogger, settled } from "../support/fake-cluster.ts";
@@ -101,7 +102,7 @@ it("announces itself at once and at every interval", async () => {
 it("a single discovery reports only after one interval", async () => {
   const { server, advance, reports } = await start({}, false, true, true);
   for (const node of ["a@h", "b@h"]) server.last.events.notified(node);
-  await advance(1000);
+  await advance(1000 + LATE_HEARTBEAT_MS);
   expect(reports).toEqual([{ ok: true, nodes: ["a@h", "b@h"] }]);
 });
 

@@ -2,9 +2,9 @@ import type { HiddenNode } from "@isthmus/core";
 import { atom, inspectTerm, parseTerm, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { functionName, isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { printable } from "../../log.ts";
-import { userCookie, withNode } from "../../running-node.ts";
+import { withNode } from "../../running-node.ts";
 import { EXIT, usage } from "../exit-status.ts";
-import { type AccessOptions, resolverOf, tlsOf } from "../node-access.ts";
+import { type AccessOptions, accessOf } from "../node-access.ts";
 
 /** A generous timeout, because the user can always press Ctrl+C. */
 const WITHIN = { timeoutMs: 60_000 };
@@ -89,9 +89,6 @@ function connected<T>(
   use: (hidden: HiddenNode) => Promise<T>,
 ): Promise<T> {
   parseNodeName(node);
-  const cookie = userCookie(options.cookieFile);
-  const tls = tlsOf(options);
-  const access = { cookie, resolver: resolverOf(options), ...(tls && { tls: { dial: tls, accept: tls } }) };
   // Values are safe to show here, because only the person who typed the call sees the error.
-  return withNode(node, { ...access, showValuesInErrors: true }, use);
+  return withNode(node, { ...accessOf(options), showValuesInErrors: true }, use);
 }

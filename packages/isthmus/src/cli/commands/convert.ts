@@ -2,9 +2,10 @@ import { writeFileSync } from "node:fs";
 import { convert as toYaml } from "../../convert/convert.ts";
 import { ask, evaluate } from "../../convert/settings.ts";
 import { EXIT } from "../exit-status.ts";
+import { type AccessOptions, accessOf } from "../node-access.ts";
 
 /** The flags of `isthmus convert`. */
-export interface ConvertOptions {
+export interface ConvertOptions extends AccessOptions {
   /** The file to write, which must not exist. @default standard output */
   readonly out?: string;
   /**
@@ -14,15 +15,15 @@ export interface ConvertOptions {
   readonly env: readonly string[];
   /** A running node to read the configuration from, instead of a file. */
   readonly node?: string;
-  readonly cookieFile?: string;
 }
 
 /**
  * `isthmus convert` turns a libcluster or skycluster configuration into a file for `isthmus form`.
  * @throws IsthmusError `CONFIG_UNREADABLE`, or any error from the conversion
  */
-export async function convert(file: string, { out, env, node, cookieFile }: ConvertOptions): Promise<number> {
-  const settings = node === undefined ? await evaluate(file, env) : await ask(node, cookieFile);
+export async function convert(file: string, options: ConvertOptions): Promise<number> {
+  const { out, env, node } = options;
+  const settings = node === undefined ? await evaluate(file, env) : await ask(node, accessOf(options));
   const yaml = await toYaml(settings, node ?? file);
   if (out === undefined) {
     process.stdout.write(yaml);

@@ -26,7 +26,7 @@ const DEFAULT_TIMEOUT_SECONDS = 30;
 
 /**
  * `isthmus form`: runs until a signal shuts it down, and resolves with the exit status. The status is 1 if a node stays
- * disconnected with `--once`, if too few nodes connect with `--wait-for`, or if discovery fails with `--dry-run`.
+ * disconnected with `--once`, if too few nodes connect with `--wait-for`, or if `--dry-run` finds a problem.
  * @throws IsthmusError if the configuration is invalid, or if the local node does not answer during `--dry-run`
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
@@ -40,8 +40,6 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   // Add our OS pid to the node name, because a long-running `isthmus form` may already be using the plain name.
   const beside = { ...config, node: { ...config.node, as: as.replace("@", `-${process.pid}@`) } };
   const timeoutMs = (options.timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000;
-  // Keeps the process alive while no connection is open.
-  const keepAlive = setInterval(() => undefined, 60_000);
   const endSharing = shareLookups();
   try {
     const status = options.dryRun
@@ -52,7 +50,6 @@ export async function form(file: string | undefined, options: FormOptions): Prom
     exitSoon(status);
     return status;
   } finally {
-    clearInterval(keepAlive);
     endSharing();
   }
 }
@@ -65,7 +62,10 @@ function warnings({ logLevel: level = "warn", logFormat: format = "pretty" }: Fo
 async function dryRun(config: FormConfig, timeoutMs: number, options: FormOptions): Promise<number> {
   const plan = await makePlan(config, { timeoutMs, logger: warnings(options), clock: systemClock });
   console.log(describePlan(plan));
-  return plan.topologies.some(({ error }) => error !== undefined) ? EXIT.FAILED : EXIT.OK;
+  const hasFailed = plan.topologies.some(
+    ({ error, failedHosts, selfDials }) => error !== undefined || failedHosts.length + selfDials.length > 0,
+  );
+  return hasFailed ? EXIT.FAILED : EXIT.OK;
 }
 
 async function once(config: FormConfig, timeoutMs: number, options: FormOptions): Promise<number> {
@@ -142,12 +142,14 @@ async function shutDown(formation: Formation, { shutdown }: FormConfig): Promise
 /** The output of `--dry-run`. */
 function describePlan({ node, release, topologies, others }: Plan): string {
   const lines = [`${printable(node)} is up, OTP ${release}`];
-  for (const { name, strategy, connected, missing, error } of topologies) {
+  for (const { name, strategy, connected, missing, error, failedHosts, selfDials } of topologies) {
     lines.push(`topology ${name} (${strategy})`);
     if (error !== undefined) lines.push(`  discovery failed: ${printable(error.message)} (${error.code})`);
     else if (connected.length + missing.length === 0) lines.push("  no other node discovered");
     for (const peer of connected) lines.push(`  connected      ${printable(peer)}`);
     for (const peer of missing) lines.push(`  would connect  ${printable(peer)}`);
+    for (const { host, reason, code } of failedHosts) lines.push(printable(`  ${host}: ${reason} (${code})`));
+    for (const problem of selfDials) lines.push(`  ${printable(problem)}`);
   }
   if (others.length > 0) lines.push("other nodes (they are in no topology and stay connected)");
   for (const peer of others) lines.push(`  connected      ${printable(peer)}`);

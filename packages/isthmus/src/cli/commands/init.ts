@@ -4,16 +4,16 @@ import { isthmusError } from "../../errors.ts";
 import { COOKIE_VARIABLE, userCookie, withNode } from "../../running-node.ts";
 import { EXIT } from "../exit-status.ts";
 import { forAnyRelease } from "../init/release-id.ts";
-import { starterConfig } from "../init/starter-config.ts";
+import { quotedPath, starterConfig } from "../init/starter-config.ts";
 import { type FoundCluster, survey } from "../init/survey.ts";
-import { type AccessOptions, resolverOf } from "../node-access.ts";
+import { type AccessOptions, accessOf } from "../node-access.ts";
 
 /**
  * `isthmus init shop1@host billing1@host`: prints a starter configuration for the clusters of these nodes.
  * @param given the command's arguments, each a node name or `CLUSTER=NODE`
  * @throws IsthmusError `CLUSTERS_MISSING`, or any error from connecting to a node
  */
-export async function init(given: readonly string[], options: Pick<AccessOptions, "port">): Promise<number> {
+export async function init(given: readonly string[], options: AccessOptions): Promise<number> {
   const clusters = new Map<string, FoundCluster>();
   for (const one of given) {
     const [, named, written] = /^(?:([A-Za-z][\w.-]*)=)?(.*)$/s.exec(one)!;
@@ -25,14 +25,19 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
         .replace(/^[^A-Za-z]+|[^\w.-]/g, "") ||
         "cluster");
     const own = `${id.toUpperCase().replace(/\W/g, "_")}_COOKIE`;
-    const variable = [own, COOKIE_VARIABLE].find((key) => process.env[key]);
-    const cookie = variable === undefined ? "{ home: true }" : `\${${variable}}`;
+    const { cookieFile } = options;
+    // A cluster's own variable comes first, because the flag applies to all clusters.
+    const variable = (cookieFile === undefined ? [own, COOKIE_VARIABLE] : [own]).find(
+      (key) => process.env[key],
+    );
+    const fromFile = cookieFile === undefined ? "{ home: true }" : `{ file: ${quotedPath(cookieFile)} }`;
+    const cookie = variable === undefined ? fromFile : `\${${variable}}`;
     const cluster = clusters.get(id) ?? { id, cookie, nodes: [], skipped: [], processes: [] };
     clusters.set(id, cluster);
-    const access = {
-      cookie: variable === undefined ? userCookie(undefined, own) : process.env[variable]!,
-      resolver: resolverOf(options),
-    };
+    const access = accessOf(
+      options,
+      variable === undefined ? userCookie(cookieFile, own) : process.env[variable]!,
+    );
     await withNode(node, access, (_, call) => survey(cluster, node, call));
   }
   if (clusters.size < 2)
@@ -40,6 +45,6 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
       "CLUSTERS_MISSING",
       "All these nodes seem to belong to one cluster, but a bridge needs two clusters. Add a node of the other cluster, or name each node's cluster: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
     );
-  console.log(starterConfig([...clusters.values()], options.port));
+  console.log(starterConfig([...clusters.values()], options));
   return EXIT.OK;
 }

@@ -2,12 +2,15 @@
 import type { SiteOptions } from "@isthmus/bridge";
 import { dialTrunk, type OpenWire } from "@isthmus/trunk";
 import { isIsthmusError, silentLogger, systemClock } from "@isthmus/wire";
+import { TIMED_OUT, within } from "@isthmus/wire/internal";
 import type { BridgeConfig } from "../../config/config.ts";
 
 /** One line of the report. */
 export interface Line {
   readonly text: string;
   readonly failed?: boolean;
+  /** Set if the check has seen this work. A line may also be a warning, or say that something was not tried. */
+  readonly isVerified?: boolean;
   /** An error code that `isthmus explain` knows. */
   readonly code?: string;
 }
@@ -28,6 +31,8 @@ const HARMLESS: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
+const LEASE_MS = 30_000;
+
 export async function trySites({ trunk, addresses }: BridgeConfig): Promise<Line[]> {
   const sites = Object.entries(trunk?.sites ?? {}).map(async ([peer, site]): Promise<Line[]> => {
     const { open = [] } = site;
@@ -39,7 +44,7 @@ export async function trySites({ trunk, addresses }: BridgeConfig): Promise<Line
     return refusals.map(({ code, reason }, index) => {
       const title = `${peer}: ${addresses.get(peer)?.[index] ?? `address ${index + 1}`}`;
       return HARMLESS.has(code)
-        ? { text: `${title}: ${HARMLESS.get(code)}` }
+        ? { text: `${title}: ${HARMLESS.get(code)}`, isVerified: code === "TRUNK_LINK_UNKNOWN" }
         : { text: `${title}: ${reason} (${code})`, failed, code };
     });
   });
@@ -76,8 +81,12 @@ export async function tryLease({ availability }: BridgeConfig): Promise<Line[]> 
   if (availability === undefined) return [];
   const title = `${availability.name} (${availability.lease})`;
   try {
-    await availability.open({ logger: silentLogger, clock: systemClock }).probe?.();
-    return [{ text: `${title}: the service answers` }];
+    const probing = availability.open({ logger: silentLogger, clock: systemClock }).probe?.();
+    if (probing === undefined)
+      return [{ text: `${title}: not tried, because this kind of lease has no test` }];
+    if ((await within(LEASE_MS, probing)) === TIMED_OUT)
+      return [{ text: `${title}: the service did not answer within ${LEASE_MS} ms`, failed: true }];
+    return [{ text: `${title}: the service answers`, isVerified: true }];
   } catch (error) {
     if (isIsthmusError(error))
       return [{ text: `${title}: ${error.message} (${error.code})`, failed: true, code: error.code }];

@@ -1,0 +1,77 @@
+// Runs a discovery strategy once, for `isthmus check --connect` and `isthmus form --dry-run`. Unlike the library's
+// `discoverNodes`, it outlasts a passing failure, as the running bridge would, and keeps the hosts that have failed.
+
+import { type ClusterHooks, type Discovery, loadStrategy } from "@isthmus/strategies";
+import { readOptions, stopStrategy, withinFamily } from "@isthmus/strategies/internal";
+import { type IsthmusError, isIsthmusError, type Logger, systemClock } from "@isthmus/wire";
+import { TIMED_OUT, within } from "@isthmus/wire/internal";
+import { isMadeUpName } from "./config/made-up-names.ts";
+import type { TopologyConfig } from "./config/topology.ts";
+import { isthmusError } from "./errors.ts";
+
+export interface DiscoverOnceOptions extends Pick<ClusterHooks, "self" | "epmdPort" | "ipFamily"> {
+  /** How long to wait for an answer, in addition to the time for which the strategy listens to heartbeats. */
+  readonly timeoutMs: number;
+  readonly logger: Logger;
+}
+
+export interface DiscoveredOnce {
+  /** The first successful result, or else the last failure. It never lists our own node. */
+  readonly answer: Discovery;
+  /** The error to report if the answer has no node. Only a strategy that listens has one, because silence proves nothing. */
+  readonly ifEmpty: IsthmusError | undefined;
+}
+
+/** What to check when a strategy that listens to heartbeats hears none. */
+const SILENCE_ADVICE: ReadonlyMap<string, string> = new Map([
+  [
+    "gossip",
+    "that they use the same secret, port and multicast_addr, and that the network carries multicast",
+  ],
+  ["postgres", "and that they use the same database and channel_name"],
+]);
+
+export async function discoverOnce(
+  topology: Pick<TopologyConfig, "strategy" | "config" | "compat">,
+  { self, timeoutMs, logger, epmdPort, ipFamily }: DiscoverOnceOptions,
+): Promise<DiscoveredOnce> {
+  const factory = await loadStrategy(topology.strategy);
+  const { strategyName: name, options = {} } = factory;
+  const advice = SILENCE_ADVICE.get(name);
+  const listeningMs = advice ? Number(readOptions(name, options, topology.config)["heartbeatInterval"]) : 0;
+  const silence = `No node sent a heartbeat within ${listeningMs} ms. Check that the nodes are running, ${advice}.`;
+  const ifEmpty = advice === undefined ? undefined : isthmusError("DISCOVERY_SILENT", silence);
+
+  const strategy = factory.from(topology.config);
+  const ended = new AbortController();
+  const late = `The strategy ${name} did not answer within ${timeoutMs} ms. Check its options, and that its source can be reached.`;
+  let failure: Discovery = { ok: false, error: isthmusError("DISCOVERY_SILENT", late) };
+  const result = new Promise<Discovery>((resolve) => {
+    const report = (discovery: Discovery): void => {
+      if (discovery.ok) resolve(withinFamily(discovery, strategy, ipFamily));
+      else failure = discovery;
+    };
+    const { compat = false } = topology;
+    const context = { self, epmdPort, report, logger, clock: systemClock, signal: ended.signal, compat };
+    const start = async (): Promise<void> => strategy.start({ ...context, passive: true, once: true });
+    start().catch((cause: unknown) => resolve({ ok: false, error: startFailure(cause) }));
+  });
+
+  try {
+    const answer = await within(timeoutMs + listeningMs, result);
+    if (answer === TIMED_OUT) return { answer: failure, ifEmpty };
+    if (!answer.ok) return { answer, ifEmpty };
+    // Bridges before 0.10.0 announce their made-up names, which nobody can dial.
+    const nodes = [...new Set(answer.nodes)].filter((node) => node !== self && !isMadeUpName(node));
+    return { answer: { ...answer, nodes }, ifEmpty };
+  } finally {
+    ended.abort();
+    // A custom strategy may never finish stopping, which must not keep the result from the user.
+    await within(timeoutMs, stopStrategy(strategy, logger));
+  }
+}
+
+function startFailure(cause: unknown): IsthmusError {
+  if (isIsthmusError(cause)) return cause;
+  return isthmusError("DISCOVERY_SILENT", "The strategy could not be started. Check its options.", { cause });
+}

@@ -1,0 +1,37 @@
+// Discovery often reports `shop@10.0.0.5` although the node there is named `shop@host5`. The local node then dials
+// itself under a name that is not its own, and the other names will be just as wrong.
+
+import { lookup } from "node:dns/promises";
+import { isIsthmusError, isLoopback, parseNodeName } from "@isthmus/wire";
+import { interfaceAddresses, TIMED_OUT, within } from "@isthmus/wire/internal";
+import { withNode } from "../running-node.ts";
+import type { LocalNodeConfig } from "./config.ts";
+
+const LOOKUP_MS = 2000;
+
+/** @returns the problem and its fix if the local node answers to `peer`, and otherwise undefined */
+export async function selfDialProblem(local: LocalNodeConfig, peer: string): Promise<string | undefined> {
+  const { host } = parseNodeName(peer);
+  const mayShareEndpoint =
+    local.port !== undefined || parseNodeName(local.name).name === parseNodeName(peer).name;
+  if (!mayShareEndpoint || !(await isThisMachine(host))) return undefined;
+
+  // One machine can run several such nodes on different addresses, so only a handshake can tell.
+  const { cookie, tls, resolver } = local;
+  const endpoint = await resolver(parseNodeName(local.name), { timeoutMs: LOOKUP_MS });
+  try {
+    const access = { cookie, resolver: async () => ({ ...endpoint, host }), ...(tls && { tls }) };
+    await withNode(peer, access, async () => undefined);
+  } catch (error) {
+    if (!isIsthmusError(error)) throw error;
+    if (error.context["found"] === local.name)
+      return `${peer} leads to ${local.name} itself. A node accepts only its exact name, so name the nodes after what discovery reports, or use a strategy that reports their host names.`;
+  }
+  return undefined;
+}
+
+async function isThisMachine(host: string): Promise<boolean> {
+  const found = await within(LOOKUP_MS, lookup(host, { all: true })).catch(() => []);
+  const own = new Set(interfaceAddresses().map(({ address }) => address));
+  return found !== TIMED_OUT && found.some(({ address }) => isLoopback(address) || own.has(address));
+}
