@@ -25,6 +25,7 @@ it.each([
   ["me@fd00::9", "10.96.0.1", {}, ["shop@fd00::1"]],
   ["me@bridge-0.bridge", "fd01::1", {}, ["shop@fd00::1"]],
   ["me@127.0.0.1", "fd01::1", {}, ["shop@fd00::1"]],
+  ["me@233.252.0.1", "fd01::1", {}, ["shop@fd00::1"]],
   ["me@bridge-0.bridge", "", {}, ["shop@10.0.0.1"]],
   ["me@fd00::9", "fd01::1", { ipFamily: "ipv4" }, ["shop@10.0.0.1"]],
   ["me@10.0.0.9", "", { condition: "serving" }, ["shop@10.0.0.1", "shop@10.0.0.2"]],
