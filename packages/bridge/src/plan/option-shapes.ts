@@ -90,7 +90,9 @@ const ROUTE: ObjectShape = {
     weight: "number",
     maxRunning: "number",
     funs: "any",
-  } satisfies Entry<AnyRouteOptions>,
+    // `loadConfig` notes a function's place in its list.
+    item: "any",
+  } satisfies Entry<AnyRouteOptions & { item: number }>,
   required: ["from", "to"],
   restricting: [...CONTENT_LIMITS, "nodes", "ready", "maxRunning"],
 };
