@@ -85,7 +85,8 @@ it("keeps an earlier denial below the services, where its route can still be cop
   const card = page.locator("#earlier article", { hasText: "reports" });
   await card.getByRole("button").click();
   expect(await card.textContent()).toMatch(/name: reports.*Copied.*9 h ago/s);
-  expect(await page.locator("#problems").textContent()).toBe("Nothing needs your attention.");
+  expect(await page.locator("#problems .summary").textContent()).toMatch(/had \d+ calls.*slowest route is /);
+  expect(await page.locator("#problems article", { hasText: "reports" }).count()).toBe(0);
   expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);
   await page.context().close();
@@ -109,6 +110,26 @@ it("names the server whose caller stopped waiting, and its node", async () => {
   await clusters.bridge.reload({ routes: clusters.bridge.status().routes.slice(0, -1) });
   server.exit(atom("normal"));
   await page.context().close();
+});
+
+it("asks once a minute in a hidden tab, whose title says when the bridge does not answer", async () => {
+  const page = await browser.newPage();
+  await page.clock.install();
+  await page.goto(live.url);
+  await expect.poll(() => page.title()).toBe("Ready · Isthmus");
+
+  await page.evaluate(`Object.defineProperty(document, "hidden", { value: true });
+    document.dispatchEvent(new Event("visibilitychange"))`);
+  let requests = 0;
+  await page.route("**/console.json", (route) => {
+    requests++;
+    return route.abort();
+  });
+  await page.clock.runFor(30_000);
+  await page.clock.runFor(31_000);
+  await expect.poll(() => page.title()).toBe("No answer · Isthmus");
+  expect(requests).toBe(1);
+  await page.close();
 });
 
 it("shows hostile names as text, on a telephone without scrolling sideways", async () => {
@@ -138,7 +159,7 @@ it("shows hostile names as text, on a telephone without scrolling sideways", asy
       ),
     );
   expect(await page.locator("main img, main script").count()).toBe(0);
-  expect(await page.title()).toBe("Isthmus");
+  expect(await page.title()).toBe("Ready · Isthmus");
   expect(await cards.filter({ hasText: "shell" }).locator("pre").count()).toBe(0);
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(PHONE.width);
   expect(complaints).toEqual([]);

@@ -48,7 +48,7 @@ function clusterCard(cluster) {
 
   const card = h("article", "panel", h("h3", "", cluster.id), h("ul", "", ...items));
   for (const [limit, used] of Object.entries(cluster.limits)) {
-    const bar = h("progress", { class: used >= 0.8 ? "slow" : "", value: used });
+    const bar = h("progress", { class: used > 0.8 ? "slow" : "", value: used });
     if (used >= 0.05) card.append(h("label", "budget", `${limit} ${Math.round(used * 100)} %`, bar));
   }
   for (const [code, count] of Object.entries(cluster.overLimit))
@@ -110,22 +110,14 @@ function linesOf(bridge) {
     groups: (bridge?.groups ?? []).map(({ from, to, shared, members, ...entry }) =>
       line(
         `${sharedGroups(entry)} of ${to} in ${from}`,
-        [
-          `${counted(shared, "group")}, ${counted(members, "member")}`,
-          ...broadcastNotes({ from, to, ...entry }),
-        ].join("; "),
+        [`${counted(shared, "group")}, ${counted(members, "member")}`, ...broadcastNotes(entry)].join("; "),
         entry.broadcasts?.poolSizes !== undefined,
       ),
     ),
-    mirrors: [
-      ...(bridge?.directConnections ?? []).map(({ node, peer }) =>
-        line(`${node} and ${peer}`, "connected directly, bypassing the bridge", true),
-      ),
-      ...(bridge?.mirrors ?? []).map(({ from, name, of, port, missing }) => {
-        const [first] = missing;
-        const failure = port === undefined ? "not started" : first && `${first.node}: ${first.error}`;
-        return line(`${name} in ${from}`, failure ?? `is ${of}`, failure !== undefined);
-      }),
-    ],
+    mirrors: (bridge?.mirrors ?? []).map(({ from, name, of, port, missing }) => {
+      const [first] = missing;
+      const failure = port === undefined ? "not started" : first && `${first.node}: ${first.error}`;
+      return line(`${name} in ${from}`, failure ?? `is ${of}`, failure !== undefined);
+    }),
   };
 }

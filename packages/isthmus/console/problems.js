@@ -1,26 +1,36 @@
 // Shows the bridge's list of problems.
 
-/** @import { Problem } from "./overview.js" */
+/** @import { Overview, Problem } from "./overview.js" */
 import { h } from "./dom.js";
-import { counted, headingOf } from "./words.js";
+import { describeEvidence, thisBridge } from "./evidence.js";
+import { counted, headingOf, periodOf } from "./words.js";
 
 /** Every outage is shown. Other problems fill the list up to this length, and the rest opens on a click. */
 const MAX_OPEN = 4;
 
 /**
- * @param {readonly Problem[]} problems
+ * @param {Overview} overview
  * @param {string | undefined} copied the entry that is in the clipboard
  */
-export function problemList(problems, copied) {
+export function problemList({ problems, ended, evidence, bridge }, copied) {
   const usual = problems.filter(({ level }) => level === "usual");
   const unusual = problems.filter(({ level }) => level !== "usual");
-  const shown = unusual.filter(({ level }, at) => level === "outage" || at < MAX_OPEN);
-  const more = unusual.slice(shown.length);
+  // A lack of CPU time may be the cause of all the outages above it.
+  const shown = unusual.filter(
+    ({ level, code }, at) => level === "outage" || code === "bridge_busy" || at < MAX_OPEN,
+  );
+  const more = unusual.filter((one) => !shown.includes(one));
+  const endedShown = ended.slice(0, Math.max(0, MAX_OPEN - 2 - shown.length));
+  const endedMore = ended.slice(endedShown.length);
+  const summary = evidence ? describeEvidence(evidence, thisBridge(bridge)) : ["This bridge is not active."];
 
   return [
-    ...(unusual.length === 0 ? [h("p", "calm", "Nothing needs your attention.")] : []),
-    ...shown.map((one) => card(one, copied)),
+    ...[...shown, ...endedShown].map((one) => card(one, copied)),
+    h("div", "summary", ...summary.map((text) => h("p", "", text))),
     ...(more.length > 0 ? [fold("more", counted(more.length, "more problem"), more, copied)] : []),
+    ...(endedMore.length > 0
+      ? [fold("ended", counted(endedMore.length, "ended problem"), endedMore, copied)]
+      : []),
     ...usual.map(({ id, title, folded = [] }) => fold(id, title, folded, copied)),
   ];
 }
@@ -50,24 +60,25 @@ function fold(key, summary, inside, copied) {
  * @param {string | undefined} copied
  */
 function card(problem, copied) {
-  const { id, level, section, title, where, when, details, entry, targets } = problem;
+  const { id, code, level, title, where, when, until, details, affected = [], entry, targets } = problem;
   const [cause, ...fix] = details;
   // The details of a refused reload are lines, with an excerpt from the file.
   const explanation =
-    section === undefined && fix.length > 0
+    code === "reload_refused"
       ? h("pre", "", details.join("\n"))
       : h("p", "", cause, " ", h("span", "fix", fix.join(" ")));
   const copy = h("button", { type: "button", class: "copy" }, entry === copied ? "Copied" : "Copy");
   return h(
     "article",
     { class: `problem ${level}`, "data-key": id },
-    h("p", "tag", level === "usual" ? "rare" : level),
+    h("p", "tag", until ? "ended" : level === "usual" ? "rare" : level),
     h(
       "div",
       "",
       h("h3", "", h("span", "kind", headingOf(problem)), " ", title),
       where && h("span", "quiet", ` ${where}`),
       details.length > 0 && explanation,
+      affected.length > 0 && h("ul", "affected", ...affected.map((text) => h("li", "", text))),
       entry && h("div", "code", h("pre", "", entry), copy),
       targets &&
         h(
@@ -77,6 +88,6 @@ function card(problem, copied) {
           h("ul", "", ...targets.toSorted().map((name) => h("li", "", name))),
         ),
     ),
-    when && h("p", "quiet when", when),
+    h("div", "quiet when", ...[periodOf(problem), when].map((text) => text && h("p", "", text))),
   );
 }

@@ -5,9 +5,6 @@
 import { h, shape } from "./dom.js";
 import { counted, duration, percent, readable, short, size } from "./words.js";
 
-/** `IsthmusCallsFail` has the same threshold. */
-const POOR_SUCCESS = 0.95;
-
 /**
  * @param {readonly Route[]} routes
  * @param {ReadonlyMap<string, boolean>} opened the routes that the user has opened or closed
@@ -37,7 +34,8 @@ export function serviceRows(routes, opened, filter) {
  * @param {Route} route
  * @param {boolean} isOpen
  */
-function routeRow({ key, id, from, to, name, isDown, figures, functions, nodes, history }, isOpen) {
+function routeRow(route, isOpen) {
+  const { key, id, from, to, name, isDown, figures, functions, history } = route;
   const about = [`${from} → ${to}`, ...(functions.length > 1 ? [counted(functions.length, "function")] : [])];
   const button = h(
     "button",
@@ -51,9 +49,9 @@ function routeRow({ key, id, from, to, name, isDown, figures, functions, nodes, 
     { class: "route", "data-key": key },
     h("th", { scope: "row" }, button),
     cell("calls/s", sparkline(history), h("span", "figure", short(figures.calls))),
-    successCell(figures, isDown, true),
-    ...latencyCells(figures),
-    cell("nodes", id === undefined ? "–" : health(nodes, isDown)),
+    successCell(route, true),
+    ...latencyCells(route),
+    cell("nodes", id === undefined ? "–" : health(route)),
   );
 }
 
@@ -61,14 +59,15 @@ function routeRow({ key, id, from, to, name, isDown, figures, functions, nodes, 
  * @param {Route} route
  * @param {Route["functions"][number]} one
  */
-function functionRow({ key }, { name, isDown, figures }) {
+function functionRow({ key }, one) {
+  const { name, isDown, figures } = one;
   return h(
     "tr",
     { class: "function", "data-key": `${key} ${name}` },
     h("th", { scope: "row" }, name, isDown && h("span", "tag outage", "outage")),
     cell("calls/s", short(figures.calls)),
-    successCell(figures, isDown),
-    ...latencyCells(figures),
+    successCell(one),
+    ...latencyCells(one),
     h("td", "quiet", figures.bytes ? `${size(figures.bytes)}/s` : ""),
   );
 }
@@ -89,7 +88,7 @@ function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
       h("small", "", `${inFlight} in flight`),
     ),
     cell("calls/s", short(figures.calls)),
-    successCell(figures, false),
+    successCell({ figures, isDown: false, isFailing: state === "failing" || state === "ejected" }),
     h("td", { colspan: 2, class: "mean" }, mean === undefined ? "–" : `mean ${duration(mean)}`),
     h("td", state === "up" ? "quiet" : "slow", state),
   );
@@ -98,19 +97,18 @@ function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
 /** @type {(label: string, ...children: Child[]) => HTMLElement} */
 const cell = (label, ...children) => h("td", { "data-label": label }, ...children);
 
-/** @param {Figures} figures */
-const latencyCells = ({ median, slowest }) => [
-  cell("median", duration(median)),
-  cell("p95", duration(slowest)),
-];
+/** @param {{ figures: Figures, isSlowed: boolean }} row */
+const latencyCells = ({ figures: { median, slowest }, isSlowed }) =>
+  Object.entries({ median, p95: slowest }).map(([label, ms]) =>
+    h("td", { class: isSlowed && (ms ?? 0) > 1000 ? "slow" : "", "data-label": label }, duration(ms)),
+  );
 
 /**
- * @param {Figures} figures
- * @param {boolean} isDown
+ * A figure gets a colour only if the list of problems says why.
+ * @param {{ figures: Figures, isDown: boolean, isFailing: boolean }} row
  */
-function successCell({ success }, isDown, hasBar = false) {
-  const state =
-    success === undefined || success === 1 ? "" : isDown ? "bad" : success < POOR_SUCCESS ? "slow" : "";
+function successCell({ figures: { success }, isDown, isFailing }, hasBar = false) {
+  const state = success === undefined || success === 1 ? "" : isDown ? "bad" : isFailing ? "slow" : "";
   const element = h("td", { class: state, "data-label": "success" }, percent(success));
   if (hasBar && success !== undefined) {
     const part = h("span", "");
@@ -120,13 +118,10 @@ function successCell({ success }, isDown, hasBar = false) {
   return element;
 }
 
-/**
- * @param {readonly RouteNode[]} nodes
- * @param {boolean} isDown
- */
-function health(nodes, isDown) {
+/** @param {Route} route */
+function health({ nodes, isDown }) {
   const up = nodes.filter(({ state }) => state === "up").length;
-  if (up === 0) return h("span", `light ${isDown ? "bad" : "away"}`, "none up");
+  if (up === 0) return h("span", `light ${isDown ? "bad" : "idle"}`, "none up");
   return up < nodes.length
     ? h("span", "light slow", `${up} of ${nodes.length}`)
     : h("span", "light up", `${up} up`);

@@ -1,7 +1,7 @@
 // Writes rates, names and other parts of /status for people. The console and the CLI share it.
 
-/** @import { GroupStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
-/** @import { Problem } from "./overview.js" */
+/** @import { BridgeStatus, GroupStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
+/** @import { Exported, Overview, Problem } from "./overview.js" */
 
 /** Identifies an exported function or name. @param {Pick<TargetStatus, "from" | "to" | "name">} exported */
 export const keyOf = ({ from, to, name }) => JSON.stringify([from, to, name]);
@@ -66,17 +66,15 @@ export function crossingTopics({ topics, exceptTopics = [] }) {
 
 /**
  * The facts about the broadcasts of a `groups` entry that are worth showing.
- * @param {Pick<GroupStatus, "broadcasts" | "from" | "to">} entry
+ * @param {Pick<GroupStatus, "broadcasts">} entry
  */
-export function broadcastNotes({ broadcasts, from, to }) {
+export function broadcastNotes({ broadcasts }) {
   if (broadcasts === undefined) return [];
-  const { topics, exceptTopics, filtered, dropped, poolSizes } = broadcasts;
+  const { topics, exceptTopics, filtered, dropped } = broadcasts;
   return [
     (topics ?? exceptTopics) &&
       `${crossingTopics(broadcasts)}, ${counted(filtered, "broadcast")} on other topics not forwarded`,
     dropped > 0 && `${counted(dropped, "broadcast")} dropped because the site was too slow`,
-    poolSizes &&
-      `broadcasts are lost, because pool_size is ${poolSizes.from} in ${from} and only ${poolSizes.to} in ${to}`,
   ].filter((note) => typeof note === "string");
 }
 
@@ -130,8 +128,63 @@ export const times = (count) => (count === 1 ? "once" : `${count} times`);
 /** @param {number} seconds */
 export function ago(seconds) {
   const minutes = Math.floor(seconds / 60);
-  if (minutes === 0) return "just now";
+  if (minutes === 0) return seconds < 5 ? "just now" : `${seconds} s ago`;
   return minutes < 120 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
+}
+
+/** @type {(count: number, secondsAgo: number) => string} */
+export const timesAgo = (count, secondsAgo) => `${times(count)}, ${ago(secondsAgo)}`;
+
+/**
+ * The local time of a moment, with its date unless that is today.
+ * @param {string} iso
+ */
+export function clockTime(iso) {
+  const date = new Date(iso);
+  const time = date.toTimeString().slice(0, 8);
+  return date.toDateString() === new Date().toDateString()
+    ? time
+    : `${date.toDateString().slice(4, 10)} ${time}`;
+}
+
+/** Such as `since 00:14:59`. @param {Pick<Problem, "since" | "until">} problem */
+export function periodOf({ since, until }) {
+  if (since === undefined) return undefined;
+  return until === undefined
+    ? `since ${clockTime(since)}`
+    : `from ${clockTime(since)} to ${clockTime(until)}`;
+}
+
+/** Whether a problem colours the views. @param {Pick<Problem, "level">} problem */
+export const isSerious = ({ level }) => level === "outage" || level === "warning";
+
+/**
+ * The state of a bridge, as the console's badge, its tab and the first line of `top` show it.
+ * @param {Overview} overview
+ * @returns {{ colour: "good" | "warning" | "bad", text: string }}
+ */
+export function stateOf({ isReady, state, problems }) {
+  const worst = problems[0]?.level;
+  if (worst === "outage") return { colour: "bad", text: isReady ? "Outage" : "Outage, not ready" };
+  if (problems.some(({ code }) => code === "bridge_held")) return { colour: "warning", text: "Held" };
+  if (!isReady) return { colour: "bad", text: "Not ready" };
+  const word = state === "standby" ? "Standby" : "Ready";
+  return worst === "warning"
+    ? { colour: "warning", text: `${word}, with problems` }
+    : { colour: "good", text: word };
+}
+
+/**
+ * Names a route after its function or its modules, and the traffic to groups after its PubSubs.
+ * @param {readonly Exported[]} functions
+ * @param {Pick<BridgeStatus, "groups">} bridge
+ */
+export function routeName(functions, { groups }) {
+  const names = functions.map(({ name }) => readable(name));
+  if (names.length > 1) return firstFew(modulesOf(names), 2);
+  const [{ from, to, name }] = /** @type {[Exported]} */ (functions);
+  const entries = name === "(group)" ? groups.filter((entry) => entry.from === from && entry.to === to) : [];
+  return entries.length > 0 ? firstFew([...new Set(entries.map(sharedGroups))], 2) : readable(name);
 }
 
 /** @param {number | undefined} value */

@@ -23,6 +23,8 @@ export interface GroupStatus {
   readonly members: number;
   /** The number of members that were not exported because of a limit, counted since the entry was configured. */
   readonly leftOut: number;
+  /** Set while some of those members are still missing from their groups. */
+  readonly isIncomplete?: true;
   /** Which of the entry's two clusters have no connected node that runs the `pg` scope. */
   readonly withoutScope: readonly string[];
   /** Set for the entry of a Phoenix.PubSub. */

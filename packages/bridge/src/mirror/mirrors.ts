@@ -3,7 +3,7 @@ import { clusterLogger } from "../connections/cluster-logger.ts";
 import { type ClusterOptions, isRemote, type MirrorOptions } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
-import { MirrorEntry, type MirrorStatus } from "./mirror-entry.ts";
+import { MirrorEntry, type MirrorStatus, type UnmirroredNode } from "./mirror-entry.ts";
 import { MirrorNames } from "./mirror-names.ts";
 
 /** The parts of the bridge that mirrors depend on. */
@@ -53,6 +53,10 @@ export class Mirrors {
 
   status(): MirrorStatus[] {
     return [...this.#entries.values()].flatMap((entry) => entry.status());
+  }
+
+  unmirrored(): UnmirroredNode[] {
+    return [...this.#entries.values()].flatMap((entry) => entry.unmirrored());
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Clock } from "@isthmus/wire";
 import type { AuditRecord, Denial } from "../policy/audit-record.ts";
 import { REASONS } from "../policy/decision.ts";
+import type { CauseCode } from "./tally.ts";
 
 export type { AuditRecord, Denial };
 
@@ -93,6 +94,17 @@ function hasRoom(recent: ReadonlyMap<string, unknown>, kind: string): boolean {
 function nextToEvict(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
   for (const [kind, { record }] of recent) if (record.node === node) return kind;
   return recent.keys().next().value!;
+}
+
+const LIMITS: ReadonlyMap<string | undefined, CauseCode> = new Map([
+  ["longer than max_bytes", "max_bytes"],
+  ["more than rate", "rate"],
+  ["more than max_running", "max_running"],
+]);
+
+/** The key that a denied signal has exceeded. These reasons are also labels of metrics, so they never change. */
+export function limitOf({ reason }: { readonly reason?: string | undefined }): CauseCode | undefined {
+  return LIMITS.get(reason);
 }
 
 /** Maps the reason for a denial to one of a fixed set of metrics labels. */

@@ -33,7 +33,7 @@ export class TrafficMeter {
 
   status(): TrafficStatus[] {
     const used = this.#unnamed.filter(
-      ({ messages, failures, omittedReports }) => messages + failures + omittedReports > 0,
+      ({ messages, failures, unsent, omittedReports }) => messages + failures + unsent + omittedReports > 0,
     );
     return [...this.#named.values(), ...used].map((one) => one.status());
   }

@@ -20,11 +20,17 @@ const SLICE_MS = 5000;
 /** Callers and failures choose the names and reasons, so their number is bounded. */
 const MAX_TALLIES = 30;
 /** `IsthmusCallsFail` has the same threshold. */
-const FREQUENT_SHARE = 0.05;
+export const FREQUENT_SHARE = 0.05;
 /** An outage ends early once four in five calls have succeeded for this long, if there were enough calls to tell. */
 const RECOVERY_MS = 15_000;
 const RECOVERY_CALLS = 20;
+/** Any cause ends once so many calls have succeeded that, at its earlier rate, this many would have failed. */
+const RECOVERY_EVIDENCE = 16;
 const MAX_MAIN_CAUSES = 3;
+/** Cancellations are an outage only if there are more than this many for each answer. */
+const CANCELLED_PER_ANSWER = 9;
+/** Somebody who types a word cancels several calls in a row, so they are judged over at least this much. */
+const TYPING = { calls: 30, ms: 15_000, pauseMs: 3000 };
 
 export class RecentFailures {
   readonly #successes: () => number;
@@ -71,11 +77,6 @@ export class RecentFailures {
     this.#others = undefined;
   }
 
-  /** The calls that have succeeded since the first of the recent failures. */
-  get successes(): number {
-    return this.#successes() - (this.#slices[0]?.successesBefore ?? 0);
-  }
-
   /** The main causes if, since some recent moment, at least five and at least half of the calls have failed. */
   causesOfOutage(now: number): Tally[] {
     const successes = this.#successes();
@@ -83,7 +84,7 @@ export class RecentFailures {
     let failures = 0;
     let causes: Tally[] = [];
 
-    for (const slice of this.#slices.toReversed()) {
+    for (const slice of this.#slicesSinceRecovery(totalOf, now)) {
       const isPast = now - slice.lastAt >= RECOVERY_MS;
       const hasRecovered = successes - slice.successesUntilLast >= Math.max(RECOVERY_CALLS, 4 * failures);
       if (isPast && (hasRecovered || causes.length > 0)) break;
@@ -97,14 +98,61 @@ export class RecentFailures {
     return causes;
   }
 
-  /** Whether a cause has failed more than the usual few calls since some recent moment. */
-  isFrequent(tally: Tally): boolean {
+  /** The main causes if fewer than one in ten of the recent calls have been answered. */
+  causesIfRarelyAnswered(now: number): Tally[] {
+    const counts = new Map<Tally, number>();
+    let [failures, answers, ms] = [0, 0, 0];
+    for (const slice of this.#slices.toReversed()) {
+      for (const [tally, count] of slice.counts) increase(counts, tally, count);
+      failures += totalOf(slice);
+      answers = this.#successes() - slice.successesBefore;
+      ms = now - slice.firstAt;
+      if (ms >= TYPING.ms && failures + answers >= TYPING.calls) break;
+    }
+    // After only a few cancellations, the call that the caller waits for may still be running.
+    const needed = ms < TYPING.pauseMs ? CANCELLED_PER_ANSWER + 1 : MIN_FAILURES;
+    return failures >= needed && failures > CANCELLED_PER_ANSWER * answers ? mainCauses(counts) : [];
+  }
+
+  /** Whether, since some recent moment, a cause has failed at least five calls and at least this share of them. */
+  isFrequent(tally: Tally, now: number, share: number): boolean {
     const successes = this.#successes();
     let failures = 0;
-    return this.#slices.toReversed().some(({ counts, successesBefore }) => {
+    return this.#slicesSinceRecovery(countOf(tally), now).some(({ counts, successesBefore }) => {
       failures += counts.get(tally) ?? 0;
-      return failures >= Math.max(MIN_FAILURES, FREQUENT_SHARE * (failures + successes - successesBefore));
+      return failures >= Math.max(MIN_FAILURES, share * (failures + successes - successesBefore));
     });
+  }
+
+  /** The calls since a cause began or came back. Undefined if calls have succeeded again since its last failure. */
+  sinceRecovery(tally: Tally, now: number): { failures: number; successes: number } | undefined {
+    const slices = this.#slicesSinceRecovery(countOf(tally), now);
+    const failures = slices.reduce((sum, slice) => sum + countOf(tally)(slice), 0);
+    if (failures === 0) return undefined;
+    return { failures, successes: this.#successes() - slices.at(-1)!.successesBefore };
+  }
+
+  /** The slices, newest first, after the last one that later calls have proved to be over. */
+  #slicesSinceRecovery(failuresIn: (slice: Slice) => number, now: number): Slice[] {
+    const newestFirst = this.#slices.toReversed();
+    const total = newestFirst.reduce((sum, slice) => sum + failuresIn(slice), 0);
+    const successes = this.#successes();
+    let later = 0;
+
+    const end = newestFirst.findIndex((slice) => {
+      const before = {
+        failed: total - later,
+        ok: slice.successesUntilLast - this.#slices[0]!.successesBefore,
+      };
+      const after = { failed: later, ok: successes - slice.successesUntilLast };
+      later += failuresIn(slice);
+      if (later === after.failed || now - slice.lastAt < RECOVERY_MS || after.ok < MIN_FAILURES) return false;
+
+      const hasEvidence = after.ok * before.failed >= RECOVERY_EVIDENCE * before.ok;
+      const expected = ((after.ok + after.failed) * before.failed) / (before.ok + before.failed);
+      return hasEvidence && 4 * after.failed <= expected;
+    });
+    return end < 0 ? newestFirst : newestFirst.slice(0, end);
   }
 
   #sliceAt(now: number): Slice {
@@ -152,6 +200,14 @@ function mainCauses(counts: ReadonlyMap<Tally, number>): Tally[] {
     .filter(([, count]) => 3 * count > ranked[0]![1])
     .slice(0, MAX_MAIN_CAUSES)
     .map(([tally]) => tally);
+}
+
+function totalOf({ counts }: Slice): number {
+  return [...counts.values()].reduce((sum, count) => sum + count, 0);
+}
+
+function countOf(tally: Tally): (slice: Slice) => number {
+  return ({ counts }) => counts.get(tally) ?? 0;
 }
 
 function increase(counts: Map<Tally, number>, tally: Tally, by: number): void {

@@ -1,5 +1,30 @@
 import type { TextBudget } from "./text-budget.ts";
 
+/**
+ * Identifies the reasons that a program must recognize, because their words may change:
+ * - `no_node`, `disconnected`, `caller_gone`: the route had no node, or a node left during the call.
+ * - `site_limit`: another site has refused the call.
+ * - `max_bytes`, `rate`, `max_running`: the call exceeded that key of its route or rule.
+ * - `undefined_function`: the node lacks a function.
+ * - `logged`: the function has failed, and the log of its node has the details.
+ * - `listed`: the function has raised an exception that its route lists by its exact name.
+ * - `cancelled`: the caller gave up, and the function then returned within a second of its start.
+ * - `slowed`: the call was slow, although nearly all earlier ones were not.
+ */
+export type CauseCode =
+  | "no_node"
+  | "disconnected"
+  | "caller_gone"
+  | "site_limit"
+  | "max_bytes"
+  | "rate"
+  | "max_running"
+  | "undefined_function"
+  | "logged"
+  | "listed"
+  | "cancelled"
+  | "slowed";
+
 /** One call or message that went wrong. */
 export interface Occurrence {
   readonly kind: "failed" | "abandoned" | "slow" | "denied" | "dropped" | "would deny";
@@ -13,6 +38,9 @@ export interface Occurrence {
   readonly operation?: string | undefined;
   readonly rule?: string | undefined;
   readonly reason?: string | undefined;
+  readonly code?: CauseCode | undefined;
+  /** Whether `target` is a Phoenix.PubSub. */
+  readonly isBroadcast?: boolean | undefined;
   /** Where a function has raised. */
   readonly place?: string | undefined;
   readonly ms?: number | undefined;

@@ -1,4 +1,5 @@
 import type { BridgeStatus } from "@isthmus/bridge";
+import type { Evidence, Exported, Level } from "../../console/overview.js";
 import type { RefusedReload } from "../run/reloads.ts";
 import type { StandbyStatus } from "../run/standby.ts";
 
@@ -9,6 +10,40 @@ export interface CertificateStatus {
   /** The validity period, in ISO 8601 and UTC. */
   readonly validFrom: string;
   readonly expires: string;
+}
+
+/** A problem as the daemon has sampled it. Its text is cut short. */
+export interface RecordedProblem {
+  /** The same for this problem on every bridge. Its content has no meaning. */
+  readonly id: string;
+  /** The kind of problem, such as `cluster_unreachable`. Later releases may add kinds. */
+  readonly code: string;
+  readonly level: Level;
+  readonly title: string;
+  readonly details: readonly string[];
+  /** When it was first seen, in ISO 8601 and UTC. */
+  readonly since: string;
+}
+
+/** A function that usually answers within a second, but whose calls now pile up. */
+export interface WaitingCalls extends Exported {
+  readonly count: number;
+  readonly nodes: readonly string[];
+}
+
+/** What the daemon knows from sampling its status every five seconds. */
+export interface Recent {
+  /** The time of the last sample, in ISO 8601 and UTC. */
+  readonly sampledAt: string;
+  /** Undefined unless the bridge is running. */
+  readonly traffic: Evidence | undefined;
+  /** The longest recent stall of the event loop. It is set only while the bridge lacks CPU time. */
+  readonly delayMs: number | undefined;
+  readonly waiting: readonly WaitingCalls[];
+  /** Up to 100 problems of the last sample, with the most serious first. */
+  readonly problems: readonly RecordedProblem[];
+  /** Up to 20 outages and warnings that have ended in the last five minutes, newest first. */
+  readonly ended: readonly (RecordedProblem & { readonly until: string })[];
 }
 
 /** The state of `isthmus run`. It contains no secrets. */
@@ -33,4 +68,6 @@ export interface DaemonStatus {
   readonly lostLogLines: number;
   /** Descriptions of the problems that need attention, other than those that `/readyz` reports. */
   readonly problems: readonly string[];
+  /** Missing without an admin server. */
+  readonly recent?: Recent | undefined;
 }

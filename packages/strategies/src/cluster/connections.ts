@@ -109,7 +109,11 @@ export class Connections {
     const dialer = this.#entries.get(node)?.dialer;
     if (dialer === undefined) return undefined;
     const { state, failures: attempts, error, retryMs } = dialer;
-    return { state, attempts, error: error?.code, reason: error && describeFailure(error), retryMs };
+    const reason = error && describeFailure(error);
+    const { code, errno } = (error?.cause ?? {}) as NodeJS.ErrnoException;
+    // Node.js joins the errors of a host's addresses into one that has only a code.
+    const isOfSystem = errno !== undefined || error?.cause instanceof AggregateError;
+    return { state, attempts, error: error?.code, reason, ...(isOfSystem && { systemError: code }), retryMs };
   }
 
   /** Dials `nodes` and keeps them connected on behalf of the topology `owner`. */

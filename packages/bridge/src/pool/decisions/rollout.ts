@@ -85,14 +85,18 @@ export function nextHolds(before: readonly Hold[], { now, entries, nodes, bridge
   });
 }
 
-/** Explains the holds to an operator. @returns undefined if there are none */
-export function describeHolds(holds: readonly Hold[]): string | undefined {
+/** The reasons for the first few duties, and then the number of the others. */
+export function namedHolds(holds: readonly Hold[]): string[] {
   const reasons = new Map<string, string>();
   for (const { duty, reason } of holds) if (!reasons.has(duty)) reasons.set(duty, reason);
-  if (reasons.size === 0) return undefined;
   const more = reasons.size > MAX_NAMED ? [`and ${reasons.size - MAX_NAMED} more`] : [];
-  const text = [...[...reasons.values()].slice(0, MAX_NAMED), ...more].join("; ");
-  return `${text}. If you intend this, set pool.rollout_check to false`;
+  return [...[...reasons.values()].slice(0, MAX_NAMED), ...more];
+}
+
+/** Explains the holds to an operator. @returns undefined if there are none */
+export function describeHolds(holds: readonly Hold[]): string | undefined {
+  if (holds.length === 0) return undefined;
+  return `${namedHolds(holds).join("; ")}. If you intend this, set pool.rollout_check to false`;
 }
 
 function reasonToHold(own: OwnEntry, other: OtherEntry, dials: Rollout["dials"]): string | undefined {

@@ -1,0 +1,170 @@
+// Samples the daemon's status every five seconds, because one status cannot say when a problem began, that it has
+// ended, or what the last minute's traffic was. The result is `recent` in `/status`.
+
+import type { BridgeStatus } from "@isthmus/bridge";
+import type { Clock, Timer } from "@isthmus/wire";
+import type { Problem } from "../../console/overview.js";
+import { headingOf, isSerious, keyOf } from "../../console/words.js";
+import type { Recent, RecordedProblem, WaitingCalls } from "../admin/status.ts";
+import { listProblems } from "../status/overview.ts";
+import { shortId } from "../status/recent.ts";
+import { type Answers, reportOf } from "../status/report.ts";
+import { servedRoutes } from "../status/routes.ts";
+import { LoopDelay } from "./loop-delay.ts";
+import { TrafficHistory } from "./traffic-history.ts";
+import { WaitingWatch } from "./waiting-calls.ts";
+
+const SAMPLE_MS = 5000;
+/** The start is watched more closely, so that an incident soon after it is not taken for a part of it. */
+const STARTING_SAMPLE_MS = 1000;
+/** The start ends once everything works, or else after this time, by which its problems have all appeared. */
+const START_MS = 10_000;
+const ENDED_MS = 300_000;
+const MAX_ENDED = 20;
+const MAX_PROBLEMS = 100;
+const MAX_TEXT_LENGTH = 300;
+const MAX_DETAILS = 2;
+/** A bridge forgets a cause five minutes after its last call, which is no sign that calls work again. */
+const EXPIRING_SECONDS = 290;
+
+/** The status without the parts that are made from the samples. */
+export type Sampled = Omit<Answers, "problems" | "recent">;
+
+interface Tracked extends Pick<Problem, "cluster" | "secondsAgo"> {
+  readonly record: RecordedProblem;
+  readonly routes: readonly string[];
+  readonly isFromStart: boolean;
+}
+
+export interface HistoryOptions {
+  readonly status: () => Sampled;
+  readonly clock: Clock;
+  /** @default Date.now */
+  readonly dateNow?: () => number;
+}
+
+export class History {
+  readonly #options: Required<HistoryOptions>;
+  readonly #delay: LoopDelay;
+  readonly #waitingWatch = new WaitingWatch();
+  #traffic: TrafficHistory;
+  #waiting: readonly WaitingCalls[] = [];
+  #tracked = new Map<string, Tracked>();
+  #ended: { readonly at: number; readonly record: Recent["ended"][number] }[] = [];
+  #sampledAt: string;
+  /** When the bridge was last seen not to be running. Undefined once its start is over. */
+  #startingSince: number | undefined;
+  #timer: Timer;
+
+  constructor({ dateNow = Date.now, ...options }: HistoryOptions) {
+    const { clock } = options;
+    this.#options = { ...options, dateNow };
+    this.#delay = new LoopDelay(clock);
+    this.#traffic = new TrafficHistory(clock.now());
+    this.#sampledAt = new Date(dateNow()).toISOString();
+    this.#startingSince = clock.now();
+    this.#timer = clock.after(STARTING_SAMPLE_MS, this.#sample);
+  }
+
+  recent(bridge: BridgeStatus | undefined): Recent {
+    const now = this.#options.clock.now();
+    return {
+      ...this.#conditions(),
+      traffic: bridge && this.#traffic.evidence(bridge, now),
+      problems: Array.from(this.#tracked.values(), ({ record }) => record),
+      ended: this.#ended.filter(({ at }) => now - at < ENDED_MS).map(({ record }) => record),
+    };
+  }
+
+  close(): void {
+    this.#timer.cancel();
+    this.#delay.close();
+  }
+
+  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "waiting"> {
+    return { sampledAt: this.#sampledAt, delayMs: this.#delay.delayMs, waiting: this.#waiting };
+  }
+
+  readonly #sample = (): void => {
+    const { clock, dateNow } = this.#options;
+    const now = clock.now();
+    const status = this.#options.status();
+    const { bridge, readiness } = status;
+    this.#sampledAt = new Date(dateNow()).toISOString();
+    this.#waiting = bridge === undefined ? [] : this.#waitingWatch.sample(bridge, now);
+    if (bridge !== undefined) this.#traffic.sample(bridge, now, this.#sampledAt);
+    else {
+      // A standby that takes over starts a new bridge, with new counters.
+      this.#traffic = new TrafficHistory(now);
+      this.#startingSince = now;
+    }
+
+    const recent = { ...this.#conditions(), traffic: undefined, problems: [], ended: [] };
+    const problems = listProblems([reportOf({ ...status, problems: [], recent })]);
+    this.#track(problems, now);
+
+    if (bridge !== undefined && this.#startingSince !== undefined) {
+      const works = readiness.ready && servedRoutes(bridge).length === bridge.targets.length;
+      if ((works && !problems.some(isSerious)) || now - this.#startingSince >= START_MS)
+        this.#startingSince = undefined;
+    }
+    const isStarting = this.#startingSince !== undefined && status.state !== "standby";
+    this.#timer = clock.after(isStarting ? STARTING_SAMPLE_MS : SAMPLE_MS, this.#sample);
+  };
+
+  #track(problems: readonly Problem[], now: number): void {
+    const before = this.#tracked;
+    const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
+    this.#tracked = new Map(
+      listed.map((problem) => {
+        const { cluster, secondsAgo, outages = [], degraded = [] } = problem;
+        const id = shortId(problem.id);
+        const earlier = before.get(id);
+        const known = earlier && isSerious(earlier.record) === isSerious(problem) ? earlier : undefined;
+        const record = recordOf(problem, id, known?.record.since ?? this.#sampledAt);
+        const isFromStart = known?.isFromStart ?? this.#startingSince !== undefined;
+        return [
+          id,
+          { record, cluster, secondsAgo, routes: [...outages, ...degraded].map(keyOf), isFromStart },
+        ];
+      }),
+    );
+
+    const lasting = [...this.#tracked.values()].filter(({ record }) => isSerious(record));
+    const ended = [...before.values()]
+      .filter((one) => isSerious(one.record) && !one.isFromStart && hasEnded(one, lasting))
+      .map(({ record }) => ({ at: now, record: { ...record, until: this.#sampledAt } }));
+    // With too many problems, or with no bridge, one that is no longer listed may well go on.
+    const isCertain = lasting.length < MAX_PROBLEMS && this.#startingSince === undefined;
+    const isStillOver = ({ record }: (typeof ended)[number]): boolean =>
+      !lasting.some((one) => one.record.id === record.id);
+    this.#ended = [...(isCertain ? ended : []), ...this.#ended].filter(isStillOver).slice(0, MAX_ENDED);
+  }
+}
+
+/** A problem that has turned into another one has not ended, as when a cluster loses its last node. */
+function hasEnded(
+  { record, cluster, routes, secondsAgo = 0 }: Tracked,
+  lasting: readonly Tracked[],
+): boolean {
+  if (secondsAgo >= EXPIRING_SECONDS) return false;
+  const own = new Set(routes);
+  return !lasting.some((other) => {
+    const { id, code } = other.record;
+    const isSameCluster = cluster !== undefined && other.cluster === cluster;
+    return (
+      id === record.id ||
+      (isSameCluster && (code === record.code || code.endsWith("_unreachable"))) ||
+      other.routes.some((route) => own.has(route))
+    );
+  });
+}
+
+/** Peers choose much of a problem's text, so it is cut short. */
+function recordOf(problem: Problem, id: string, since: string): RecordedProblem {
+  const { code, level, title, details, affected = [] } = problem;
+  // A slice would keep the whole of a long string in memory.
+  const cut = (text: string): string => Buffer.from(text.slice(0, MAX_TEXT_LENGTH)).toString();
+  const lines = [...affected, ...details].slice(0, MAX_DETAILS).map(cut);
+  return { id, code, level, title: cut(`${headingOf(problem)} ${title}`.trimStart()), details: lines, since };
+}

@@ -1,0 +1,162 @@
+// Keeps how the routes' counters have grown in the last minute, which is the evidence in the views' summary.
+
+import type { BridgeStatus, TrafficStatus } from "@isthmus/bridge";
+import { groupBy } from "@isthmus/bridge/internal";
+import type { Evidence, Exported } from "../../console/overview.js";
+import { keyOf, routeName, sum } from "../../console/words.js";
+import { shortId } from "../status/recent.ts";
+
+const WINDOW_MS = 60_000;
+/** A route that had this many calls in a minute would hardly pause for `SILENT_MS` by chance. */
+const BUSY_CALLS = 20;
+const SILENT_MS = 20_000;
+const MAX_SILENT = 20;
+
+type Counts = ReturnType<typeof countsOf>;
+/** By how much one route's counters have grown. */
+type Growth = Exported & Counts & { readonly isRoute: boolean };
+
+export class TrafficHistory {
+  /** Each function's counters at the last sample. Those that are still zero are left out. */
+  #totals = new Map<string, Counts>();
+  /** The routes that had traffic in each period, oldest first. */
+  #periods: { readonly start: number; readonly routes: readonly Growth[] }[] = [];
+  #sampledAt: number;
+  /** When each busy route last had traffic. */
+  readonly #busy = new Map<string, Exported & { readonly at: number; readonly since: string }>();
+
+  constructor(now: number) {
+    this.#sampledAt = now;
+  }
+
+  /** @param time the same moment in ISO 8601 */
+  sample(bridge: BridgeStatus, now: number, time: string): void {
+    const routes = this.#growth(bridge);
+    this.#periods = [...this.#periods, { start: this.#sampledAt, routes }].filter(
+      ({ start }, at, all) => now - start <= WINDOW_MS || at === all.length - 1,
+    );
+    this.#sampledAt = now;
+    this.#totals = new Map(bridge.traffic.filter(isUsed).map((one) => [keyOf(one), countsOf(one)]));
+
+    const lastMinute = this.#lastMinute([]);
+    for (const { from, to, name, isRoute } of routes) {
+      const key = keyOf({ from, to, name });
+      const isBusy = isRoute && sum(lastMinute.get(key)!.map(({ signals }) => signals)) >= BUSY_CALLS;
+      if (isBusy) this.#busy.set(key, { from, to, name, at: now, since: time });
+      else this.#busy.delete(key);
+    }
+    if (this.#busy.size === routes.length) return;
+
+    // A reload may have removed a route.
+    const present = new Set(Array.from(routesOf(bridge).values(), keyOf));
+    for (const key of this.#busy.keys()) if (!present.has(key)) this.#busy.delete(key);
+  }
+
+  /** It includes the traffic since the last sample, so that a view never claims a silence that has ended. */
+  evidence(bridge: BridgeStatus, now: number): Evidence {
+    const latest = this.#growth(bridge);
+    const routes = [...this.#lastMinute(latest).values()];
+    const total = (field: keyof Counts, parts = routes.flat()): number => sum(parts.map((one) => one[field]));
+    const means = routes
+      .filter((parts) => total("timed", parts) > 0)
+      .map((parts) => {
+        const { from, to, name } = parts[0]!;
+        return { from, to, name, ms: total("durationMs", parts) / total("timed", parts) };
+      });
+
+    const recent = this.#periods
+      .filter(({ start }) => now - start < SILENT_MS)
+      .flatMap(({ routes }) => routes);
+    const active = new Set([...recent, ...latest].map(keyOf));
+    const silent = [...this.#busy.values()]
+      .filter((route) => now - route.at >= SILENT_MS && !active.has(keyOf(route)))
+      .sort((a, b) => b.at - a.at)
+      .slice(0, MAX_SILENT);
+    return {
+      seconds: Math.round((now - (this.#periods[0]?.start ?? this.#sampledAt)) / 1000),
+      calls: total("successes") + Math.max(0, total("failures") - total("cancelled")),
+      successes: total("successes"),
+      cancelled: total("cancelled"),
+      messages: total("messages"),
+      slowest: means.sort((a, b) => b.ms - a.ms)[0],
+      silent: silent.map(({ from, to, name, since }) => {
+        return { from, to, name, since, filtered: filteredOf({ from, to, name }, bridge) };
+      }),
+      active: Array.from(active, shortId),
+    };
+  }
+
+  #lastMinute(latest: readonly Growth[]): Map<string, Growth[]> {
+    return groupBy([...this.#periods.flatMap(({ routes }) => routes), ...latest], (one) => [keyOf(one)]);
+  }
+
+  /** The routes that have had traffic since the last sample. */
+  #growth(bridge: BridgeStatus): Growth[] {
+    const grown = bridge.traffic.filter(isUsed).flatMap((traffic) => {
+      const counts = combined(countsOf(traffic), this.#totals.get(keyOf(traffic)), -1);
+      return counts.signals + counts.successes + counts.failures + counts.cancelled > 0
+        ? { ...traffic, counts }
+        : [];
+    });
+    if (grown.length === 0) return [];
+
+    const routes = routesOf(bridge);
+    const byRoute = groupBy(grown, (one) => [keyOf(routes.get(keyOf(one))!)]);
+    return Array.from(byRoute.values(), (own) => ({
+      ...routes.get(keyOf(own[0]!))!,
+      ...own.map(({ counts }) => counts).reduce((a, b) => combined(a, b, 1)),
+    }));
+  }
+}
+
+function isUsed({ messages, successful = 0, unsuccessful = 0 }: TrafficStatus): boolean {
+  return messages + successful + unsuccessful > 0;
+}
+
+function countsOf(traffic: TrafficStatus) {
+  const { name, messages, successful = 0, unsuccessful = 0, oneWay = 0, cancelled = 0 } = traffic;
+  return {
+    /** The calls and messages that have reached the bridge. */
+    signals: Math.max(messages, successful + unsuccessful),
+    successes: successful - oneWay,
+    failures: name === "(group)" ? 0 : unsuccessful,
+    cancelled,
+    messages: oneWay,
+    timed: sum(traffic.durations),
+    durationMs: traffic.durationMs,
+  };
+}
+
+function combined(counts: Counts, other: Counts | undefined, sign: 1 | -1): Counts {
+  const result = { ...counts };
+  for (const field of Object.keys(result) as (keyof Counts)[])
+    result[field] = Math.max(0, counts[field] + sign * (other?.[field] ?? 0));
+  return result;
+}
+
+/** The route of each function or name, as the views call it. */
+function routesOf(bridge: BridgeStatus) {
+  const ids = new Map(bridge.targets.toReversed().map((target) => [keyOf(target), target.id]));
+  const byRoute = groupBy(bridge.traffic, (one) => [
+    keyOf({ ...one, name: ids.get(keyOf(one)) ?? one.name }),
+  ]);
+  const routes = new Map<string, Exported & { readonly isRoute: boolean }>();
+  for (const own of byRoute.values()) {
+    const { from, to, name } = own[0]!;
+    const route = {
+      from,
+      to,
+      name: routeName(own, bridge),
+      isRoute: ids.has(keyOf(own[0]!)) || name === "(group)",
+    };
+    for (const one of own) routes.set(keyOf(one), route);
+  }
+  return routes;
+}
+
+/** A renamed topic looks like silence, because its broadcasts stay at home. */
+function filteredOf({ from, to, name }: Exported, bridge: BridgeStatus): number {
+  if (name !== routeName([{ from, to, name: "(group)" }], bridge)) return 0;
+  const own = bridge.groups.filter((entry) => entry.from === from && entry.to === to);
+  return sum(own.map(({ broadcasts }) => broadcasts?.filtered ?? 0));
+}

@@ -1,0 +1,69 @@
+// Finds the functions that have stopped answering. A call counts as slow or abandoned only when it ends, so nothing
+// else would show a hang for as long as the callers' timeout.
+
+import type { BridgeStatus, TrafficStatus } from "@isthmus/bridge";
+import { keyOf, routeNodes, sum } from "../../console/words.js";
+import type { WaitingCalls } from "../admin/status.ts";
+
+const MIN_CALLS = 5;
+const MIN_FAST_CALLS = 10;
+const WATCHED_MS = 9000;
+/** The calls in flight must be more than the function finishes in this time. */
+const BACKLOG_MS = 2000;
+const MAX_FUNCTIONS = 20;
+
+interface Sample {
+  readonly at: number;
+  readonly inFlight: number;
+  readonly ended: number;
+}
+
+export class WaitingWatch {
+  /** The last few samples of each fast function that has many calls in flight. */
+  #samples = new Map<string, readonly Sample[]>();
+
+  sample({ targets, traffic, durationBounds }: BridgeStatus, at: number): WaitingCalls[] {
+    const before = this.#samples;
+    this.#samples = new Map();
+    // A pattern may also cover long polls, and a server may also serve streams.
+    const crowded = targets.filter(
+      ({ kind, name, nodes }) =>
+        kind === "function" && !name.includes("*") && sum(nodes.map(({ inFlight }) => inFlight)) >= MIN_CALLS,
+    );
+    if (crowded.length === 0) return [];
+
+    const counters = new Map(traffic.map((one) => [keyOf(one), one]));
+    const waiting = routeNodes(crowded).flatMap(({ from, to, name, nodes }) => {
+      const key = keyOf({ from, to, name });
+      const own = counters.get(key);
+      if (own === undefined || !isUsuallyFast(own, durationBounds)) return [];
+
+      const now = {
+        at,
+        inFlight: sum(nodes.map(({ inFlight }) => inFlight)),
+        ended: sum(own.durations) + own.failures,
+      };
+      const samples = before.get(key) ?? [];
+      this.#samples.set(key, [...samples.slice(-2), now]);
+      const then = samples.findLast((one) => at - one.at >= WATCHED_MS);
+      if (then === undefined) return [];
+      const finished = ((now.ended - then.ended) * BACKLOG_MS) / (at - then.at);
+      if (Math.min(then.inFlight, now.inFlight) <= finished) return [];
+
+      const busiest = nodes.filter(({ inFlight }) => inFlight > 0).sort((a, b) => b.inFlight - a.inFlight);
+      return {
+        from,
+        to,
+        name,
+        count: now.inFlight,
+        nodes: busiest.slice(0, MAX_FUNCTIONS).map(({ node }) => node),
+      };
+    });
+    return waiting.slice(0, MAX_FUNCTIONS);
+  }
+}
+
+function isUsuallyFast({ durations }: TrafficStatus, bounds: readonly number[]): boolean {
+  const fast = sum(durations.filter((_, at) => (bounds[at] ?? Number.POSITIVE_INFINITY) <= 1000));
+  return fast >= Math.max(MIN_FAST_CALLS, 0.95 * sum(durations));
+}

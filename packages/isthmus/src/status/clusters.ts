@@ -1,0 +1,192 @@
+// The problems of a bridge's connections. When a whole cluster cannot be reached, everything that follows from
+// that becomes one entry, which leads with the reason.
+
+import type { BridgeStatus, ClusterStatus } from "@isthmus/bridge";
+import { groupBy } from "@isthmus/bridge/internal";
+import type { Problem } from "../../console/overview.js";
+import { firstFew, keyOf, routeNodes, sharedGroups } from "../../console/words.js";
+import { type Code, judged } from "./kinds.ts";
+import { servedRoutes, subjectOf } from "./routes.ts";
+
+const MAX_NODES = 8;
+const MAX_REASONS = 3;
+/** The kinds that say why a cluster cannot be reached. Its other problems are effects. */
+const REASONS: readonly string[] = [
+  "trunk_down",
+  "node_silent",
+  "node_missing",
+  "discovery_fails",
+] satisfies Code[];
+
+/** A cluster of clients may be empty, but one at another site always has that site's bridge. */
+export function isUnreachable({ clients, port, connected }: ClusterStatus): boolean {
+  return !(clients && port !== undefined) && connected.every(({ silent }) => silent);
+}
+
+/** Whether a cluster calls nobody, and a route that is at least as good serves each route that leads to it. */
+export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean {
+  const own = bridge.targets.filter(({ to }) => to === id);
+  if (own.length === 0 || bridge.targets.some(({ from }) => from === id)) return false;
+  const others = groupBy(servedRoutes(bridge), ({ from, to, name }) =>
+    to === id ? [] : [`${from} ${name}`],
+  );
+  return own.every(({ from, name, priority }) =>
+    others.get(`${from} ${name}`)?.some((other) => other.priority <= priority),
+  );
+}
+
+export function connectionProblems({ id, topologies, unfound = [] }: ClusterStatus): Problem[] {
+  const discoveries = topologies.map(({ topology, discoveryError, discoveryReason }) => ({
+    what: topology === "discovery" ? topology : `discovery ${topology}`,
+    code: discoveryError,
+    reason: discoveryReason,
+  }));
+  const nodes = topologies.flatMap(({ nodes, failedHosts = [] }) => [
+    ...failedHosts.map(({ host, code, reason }) => ({ what: `host ${host}`, code, reason })),
+    ...nodes
+      .filter(({ state }) => state !== "connected")
+      .map(({ node, error, reason }) => ({ what: node, code: error, reason })),
+  ]);
+  const problems = [
+    ...byErrorCode(id, nodes, "node_missing", "cannot connect"),
+    ...byErrorCode(id, discoveries, "discovery_fails", "cannot discover"),
+  ];
+  if (unfound.length === 0) return problems;
+
+  const advice = `Other nodes of ${id} see these. If they make calls, add them to clusters.${id}.discovery.`;
+  const text = { section: "not found", label: id, title: unfound.join(", "), details: [advice] } as const;
+  return [...problems, { ...judged("node_unfound"), id: `unfound ${id}`, ...text }];
+}
+
+function byErrorCode(
+  cluster: string,
+  failures: readonly { what: string; code: string | undefined; reason: string | undefined }[],
+  kind: Code,
+  section: NonNullable<Problem["section"]>,
+): Problem[] {
+  const byCode = groupBy(failures, ({ code }) => (code === undefined ? [] : [code]));
+  return Array.from(byCode, ([code, same]) => {
+    const names = same.map(({ what }) => what).sort();
+    // Any other code has only one cause.
+    const reasons = [...new Set(same.flatMap(({ reason }) => reason ?? []))];
+    return {
+      ...judged(kind),
+      id: `${kind} ${cluster} ${code}`,
+      cluster,
+      section,
+      label: cluster,
+      title: `${firstFew(names, MAX_NODES)} (${code})`,
+      details: reasons.slice(0, code === "DISCOVERY_FAILED" ? MAX_REASONS : 1),
+    };
+  });
+}
+
+/**
+ * Replaces the problems of each cluster that cannot be reached with one entry.
+ * @param elsewhere the keys of the routes that another bridge of the pool serves
+ */
+export function withClusterEntries(
+  problems: readonly Problem[],
+  bridge: BridgeStatus,
+  elsewhere: ReadonlySet<string>,
+): Problem[] {
+  const lost = bridge.clusters.filter(isUnreachable);
+  const entries = lost.map((cluster): Problem => {
+    const own = [
+      ...lostCallers(cluster, bridge, elsewhere),
+      ...problems.filter((one) => one.cluster === cluster.id),
+    ];
+    const reasons = own.filter(({ code }) => REASONS.includes(code));
+    const effects = own.filter((one) => !reasons.includes(one));
+    const outages = effects.flatMap(({ outages = [] }) => outages);
+    const worstFirst = effects.toSorted(
+      (a, b) => Number(b.level === "outage") - Number(a.level === "outage"),
+    );
+    return {
+      ...(isStandby(cluster, bridge)
+        ? judged("standby_unreachable")
+        : judged("cluster_unreachable", { isDown: outages.length > 0 })),
+      id: `unreachable ${cluster.id}`,
+      cluster: cluster.id,
+      title: reasonOf(cluster),
+      details: reasons.flatMap(({ title, details }) => [title, ...details]),
+      affected: [
+        ...new Set([...worstFirst.flatMap(({ effect }) => effect ?? []), ...lostBroadcasts(cluster, bridge)]),
+      ],
+      targets: effects.some(({ targets }) => targets)
+        ? [
+            ...new Set(
+              effects.flatMap(({ targets, outages = [] }) => targets ?? outages.map(({ name }) => name)),
+            ),
+          ]
+        : undefined,
+      outages,
+    };
+  });
+  return [...entries, ...problems.filter(({ cluster }) => !lost.some(({ id }) => id === cluster))];
+}
+
+/** No bridge sees the calls of a cluster that it cannot reach, so only the connection shows that they fail. */
+function lostCallers(
+  cluster: ClusterStatus,
+  bridge: BridgeStatus,
+  elsewhere: ReadonlySet<string>,
+): Problem[] {
+  const routes = routeNodes(bridge.targets.filter(({ from }) => from === cluster.id));
+  if (routes.length === 0) return [];
+
+  const isRunning = cluster.connected.length > 0 || failuresOf(cluster).some((node) => !hasStopped(node));
+  const down = isRunning && !bridge.pool?.held ? routes.filter((one) => !elsewhere.has(keyOf(one))) : [];
+  const names = [...new Set(routes.map(({ name }) => name))];
+  const title = `${cluster.id} cannot call ${subjectOf(names)} through this bridge.`;
+  return [
+    {
+      ...judged("callers_lost", { isDown: down.length > 0 }),
+      id: `callers ${cluster.id}`,
+      title,
+      details: [],
+      effect: title,
+      targets: names.length > 1 ? names : undefined,
+      outages: down.map(({ from, to, name }) => ({ from, to, name })),
+    },
+  ];
+}
+
+function lostBroadcasts({ id }: ClusterStatus, { groups }: BridgeStatus): string[] {
+  return groups
+    .filter(({ from, to }) => from === id || to === id)
+    .map((entry) => `No message to ${sharedGroups(entry)} crosses from ${entry.from} to ${entry.to}.`);
+}
+
+type DialedNode = ClusterStatus["topologies"][number]["nodes"][number];
+
+function failuresOf({ topologies }: ClusterStatus): DialedNode[] {
+  return topologies.flatMap(({ nodes }) => nodes.filter(({ error }) => error !== undefined));
+}
+
+/** Whether a node's host says that it is not running. A stopped container also loses its epmd and its name. */
+function hasStopped({ error, systemError }: DialedNode): boolean {
+  return error === "NODE_NOT_REGISTERED" || systemError === "ECONNREFUSED" || systemError === "ENOTFOUND";
+}
+
+function reasonOf(cluster: ClusterStatus): string {
+  const { id, site, connected, topologies } = cluster;
+  if (site !== undefined)
+    return connected.length > 0
+      ? `The site ${site}, which has ${id}, does not answer.`
+      : `The trunk to the site ${site}, which has ${id}, is down.`;
+  if (connected.length > 0) return `The nodes of ${id} do not answer.`;
+
+  const failures = failuresOf(cluster);
+  const error = failures.find((node) => !hasStopped(node))?.error;
+  if (error === "HANDSHAKE_COOKIE_REJECTED") return `The nodes of ${id} refuse the bridge's cookie.`;
+  if (error?.startsWith("TLS_")) return `TLS fails with the nodes of ${id} (${error}).`;
+  if (error?.startsWith("HANDSHAKE_")) return `The handshake fails with the nodes of ${id} (${error}).`;
+  if (error !== undefined) return `Connections to ${id} time out or are blocked (${error}).`;
+  if (failures.some(({ error }) => error !== "NODE_NOT_REGISTERED"))
+    return `The nodes of ${id} have stopped, or their ports are closed.`;
+  if (failures.length > 0) return `The nodes of ${id} have stopped.`;
+  if (topologies.some(({ discoveryError, failedHosts }) => discoveryError ?? failedHosts))
+    return `Discovery fails for ${id}.`;
+  return `The bridge is connected to no node of ${id}.`;
+}

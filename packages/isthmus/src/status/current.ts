@@ -1,0 +1,78 @@
+// Collects the problems that one bridge has at this moment, as opposed to the causes of its last five minutes.
+
+import type { CompleteStatus, Problem } from "../../console/overview.js";
+import { counted, firstFew, keyOf, readable } from "../../console/words.js";
+import type { UnreadyReason } from "../admin/readiness.ts";
+import { connectionProblems, withClusterEntries } from "./clusters.ts";
+import { conditionsOf, problem } from "./conditions.ts";
+import type { Report } from "./report.ts";
+import { failingNodes, routeProblems } from "./routes.ts";
+
+const MAX_HOLDS = 2;
+const MAX_NODES = 3;
+
+/** @param elsewhere the keys of the routes that another bridge of the pool serves */
+export function currentProblems(report: Report, elsewhere: ReadonlySet<string>): Problem[] {
+  const { bridge, unready, uptimeSeconds } = report;
+  const own = [...unready.map(describeUnready), ...conditionsOf(report, Date.now())];
+  // A standby has no bridge.
+  if (bridge === undefined) return own;
+
+  const routes = routeProblems(bridge, uptimeSeconds, elsewhere);
+  const all = [
+    ...own,
+    ...held(bridge),
+    ...routes,
+    ...sickNodes(report, bridge),
+    ...waitingCalls(report, bridge, routes),
+    ...bridge.clusters.flatMap(connectionProblems),
+  ];
+  return withClusterEntries(all, bridge, elsewhere);
+}
+
+function describeUnready({ cluster, reason }: UnreadyReason): Problem {
+  const title = cluster === undefined ? "The bridge is not ready." : `The bridge is not ready in ${cluster}.`;
+  return problem("bridge_not_ready", cluster ?? "", title, `It ${reason}`.replace(/\.?$/, "."));
+}
+
+function held({ pool }: CompleteStatus): Problem[] {
+  if (!pool?.held) return [];
+  const holds = [...new Set(pool.clusters.flatMap(({ holds = [] }) => holds))];
+  const more = holds.length > MAX_HOLDS ? ["Its /readyz lists more such reasons."] : [];
+  const reasons = holds.slice(0, MAX_HOLDS).map((reason) => `It ${reason}.`);
+  const title = "This new bridge is held, while the others serve its pool.";
+  return [problem("bridge_held", "", title, ...reasons, ...more)];
+}
+
+function sickNodes({ tellsOutages, recent }: Report, bridge: CompleteStatus): Problem[] {
+  // The calls that a stalling bridge loses say nothing about their nodes.
+  if (recent?.delayMs !== undefined) return [];
+  // A node counts as failing until it answers again, even if nobody has called it for long.
+  const failures = bridge.causes.filter(({ kind, code }) => kind !== "slow" && code !== "cancelled");
+  return failingNodes(bridge)
+    .filter(({ node }) => !tellsOutages || failures.some(({ nodes }) => nodes.includes(node)))
+    .map(({ from, node, sentence }) =>
+      problem("node_failing", `${from} ${node}`, `${node} fails more calls than the other nodes.`, sentence),
+    );
+}
+
+/** Once such calls end or their nodes fall silent, another entry says more. */
+function waitingCalls({ recent }: Report, { causes }: CompleteStatus, routes: readonly Problem[]): Problem[] {
+  const known = new Set([
+    ...routes.flatMap(({ outages = [] }) => outages.map(keyOf)),
+    ...causes.flatMap(({ from, to = "", outages, degraded = [] }) =>
+      [...outages, ...degraded].map((name) => keyOf({ from, to, name })),
+    ),
+  ]);
+  return (recent?.waiting ?? [])
+    .filter((one) => !known.has(keyOf(one)))
+    .map(({ from, to, name, count, nodes }) => ({
+      ...problem(
+        "calls_waiting",
+        keyOf({ from, to, name }),
+        `${readable(name)} has become slow, or hangs.`,
+        `It usually answers within a second, but now has ${counted(count, "call")} from ${from} waiting on ${firstFew(nodes, MAX_NODES)}.`,
+      ),
+      degraded: [{ from, to, name }],
+    }));
+}

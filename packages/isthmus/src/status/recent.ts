@@ -1,0 +1,68 @@
+// Reads what the daemons have added to their status from their samples (see `run/history.ts`).
+
+import { createHash } from "node:crypto";
+import type { Evidence, Problem } from "../../console/overview.js";
+import { isSerious, keyOf, sum } from "../../console/words.js";
+import { KINDS, LEVELS } from "./kinds.ts";
+import type { Report } from "./report.ts";
+
+const MAX_ENDED = 20;
+
+/** A short form of a problem's id, which can be as long as a peer's longest reason. */
+export function shortId(id: string): string {
+  return createHash("sha256").update(id).digest("base64url").slice(0, 16);
+}
+
+/** The problems of a newer release that we cannot work out ourselves, as they came. */
+export function unknownProblems({ recent }: Report): Problem[] {
+  return (recent?.problems ?? [])
+    .filter(({ code }) => !Object.hasOwn(KINDS, code))
+    .map(({ id, code, level, title, details, since }) => {
+      return { id, code, level: LEVELS.includes(level) ? level : "warning", title, details, since };
+    });
+}
+
+/** Adds when each outage and warning began, if the bridges know that. */
+export function withBeginnings(problems: readonly Problem[], reports: readonly Report[]): Problem[] {
+  const all = reports.flatMap(({ recent }) => recent?.problems ?? []);
+  return problems.map((problem) => {
+    if (!isSerious(problem) || problem.since !== undefined) return problem;
+    const id = shortId(problem.id);
+    const known = all.filter((one) => one.id === id && isSerious(one)).map(({ since }) => since);
+    // A problem that the last sample lacks has begun since then. In a pool, it may be an older bridge's.
+    const [since] = known.length > 0 || reports.length > 1 ? known.sort() : [reports[0]?.recent?.sampledAt];
+    return since === undefined ? problem : { ...problem, since };
+  });
+}
+
+/** The problems that have ended in the last five minutes, newest first. @param current those that have not */
+export function endedProblems(reports: readonly Report[], current: readonly Problem[]): Problem[] {
+  const seen = new Set(current.filter(isSerious).map(({ id }) => shortId(id)));
+  return reports
+    .flatMap(({ recent }) => recent?.ended ?? [])
+    .sort((a, b) => b.until.localeCompare(a.until))
+    .filter(({ id }) => !seen.has(id) && seen.add(id))
+    .slice(0, MAX_ENDED)
+    .map(({ id, code, title, details, since, until }) => {
+      return { id: `ended ${id}`, code, level: "notice", title, details, since, until };
+    });
+}
+
+/** Adds up the traffic of several bridges. A route is silent only if no other bridge has had its calls since. */
+export function poolEvidence(all: readonly Evidence[]): Evidence {
+  const total = (read: (one: Evidence) => number): number => sum(all.map(read));
+  const silent = all
+    .flatMap(({ silent }) => silent)
+    .filter((route) => all.every(({ active }) => !active.includes(shortId(keyOf(route)))))
+    .sort((a, b) => b.since.localeCompare(a.since));
+  return {
+    seconds: Math.max(...all.map(({ seconds }) => seconds)),
+    calls: total(({ calls }) => calls),
+    successes: total(({ successes }) => successes),
+    cancelled: total(({ cancelled }) => cancelled),
+    messages: total(({ messages }) => messages),
+    slowest: all.flatMap(({ slowest }) => slowest ?? []).sort((a, b) => b.ms - a.ms)[0],
+    silent: silent.filter((route, at) => silent.findIndex((one) => keyOf(one) === keyOf(route)) === at),
+    active: all.flatMap(({ active }) => active),
+  };
+}

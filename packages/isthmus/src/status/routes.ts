@@ -1,0 +1,182 @@
+// The routes that have no working node, whether or not anybody calls them.
+
+import type { BridgeStatus, RouteNameStatus } from "@isthmus/bridge";
+import { groupBy } from "@isthmus/bridge/internal";
+import { registeredName, writtenName } from "@isthmus/wire";
+import type { Exported, Problem } from "../../console/overview.js";
+import { counted, firstFew, keyOf, modulesOf, routeNodes } from "../../console/words.js";
+import { manyOf } from "./causes.ts";
+import { judged } from "./kinds.ts";
+
+/** A route is reported only after this delay, because nodes need a moment to connect and answer. */
+export const NOWHERE_MS = 5_000;
+const MAX_NAMED = 8;
+const MAX_SENTENCES = 20;
+
+/** The CLI of 0.9.0 recognizes each `reason` in a bridge's `problems`, and would list a reworded one twice. */
+const WHY = {
+  no_node: {
+    title: (to: string) => `No connected node of ${to} matches the route.`,
+    reason: "none of the nodes listed under 'nodes' is connected",
+  },
+  not_ready: {
+    title: (to: string) => `No node of ${to} is ready.`,
+    reason: "the process that the route names under 'ready' is not running on any node",
+  },
+  no_function: {
+    title: (to: string) => `An exported function is missing in ${to}.`,
+    reason: "no connected node has this function, or its site does not export it",
+  },
+  no_process: {
+    title: (to: string) => `An exported process is not running in ${to}.`,
+    reason: "this name is not registered on any of the route's connected nodes",
+  },
+  silent: {
+    title: (to: string) => `The route's nodes in ${to} do not answer.`,
+    reason: "none of its nodes answers",
+  },
+};
+
+/** An exported function or name that no node can serve. */
+interface Unserved extends Exported {
+  /** The function's route. */
+  readonly id?: string;
+  readonly isFunction: boolean;
+  readonly why: keyof typeof WHY;
+}
+
+/** @param elsewhere the keys of the routes that another bridge of the pool serves */
+export function routeProblems(
+  bridge: BridgeStatus,
+  uptimeSeconds: number,
+  elsewhere: ReadonlySet<string>,
+): Problem[] {
+  const served = new Set(servedRoutes(bridge).map(({ from, name }) => `${from} ${name}`));
+  const factsOf = (route: Unserved) => {
+    const { clients, connected, port } = bridge.clusters.find(({ id }) => id === route.to) ?? {};
+    const hasStandIn = served.has(`${route.from} ${route.name}`) || elsewhere.has(keyOf(route));
+    // A function may be listed before it is deployed. If anybody calls it at this site, the failures show.
+    const mayBeNew = route.why === "no_function" && port !== undefined;
+    return {
+      isDown: !hasStandIn && !clients && !mayBeNew && !bridge.pool?.held,
+      isIdle: clients === true && (port === undefined ? route.why === "no_process" : connected?.length === 0),
+      hasStandIn,
+    };
+  };
+
+  const all = [...unservedOf(bridge, uptimeSeconds), ...silentRoutes(bridge)];
+  const byCause = groupBy(all, (one) => [JSON.stringify([one.from, one.to, one.why, factsOf(one)])]);
+  return Array.from(byCause.values(), (same) => {
+    const first = same[0]!;
+    const { from, to, why } = first;
+    const facts = factsOf(first);
+    const names = same.map(({ name }) => name);
+    // A missing function is named, because it may be misspelled.
+    const subject = why === "no_function" ? firstFew(names, MAX_NAMED) : subjectOf(names);
+    const standIn = facts.hasStandIn ? ["Another route or bridge takes these calls."] : [];
+    return {
+      ...judged("route_unserved", facts),
+      id: JSON.stringify([from, to, why, facts.hasStandIn]),
+      cluster: to,
+      title: WHY[why].title(to),
+      details: [sentenceAbout(first, subject), ...standIn],
+      effect: [`${lossOf(first, subject)}.`, ...standIn].join(" "),
+      targets: names.every((name) => subject.includes(name)) ? undefined : names,
+      outages: facts.isDown ? same.map(({ name }) => ({ from, to, name })) : [],
+    };
+  });
+}
+
+/** Names one function and counts the others, or else names their modules. */
+export function subjectOf(names: readonly string[]): string {
+  return modulesOf(names).length > 1 ? manyOf(names) : firstFew(names, 1);
+}
+
+/** The routes that have a working node. */
+export function servedRoutes({ targets }: BridgeStatus): BridgeStatus["targets"] {
+  return targets.filter(({ nodes }) => nodes.some(({ state }) => state === "up"));
+}
+
+/** The same routes as sentences, for the `problems` in `/status`. */
+export function unservedSentences(bridge: BridgeStatus, uptimeSeconds: number): string[] {
+  // A missing function is named, because it may be misspelled. The other reasons concern its whole route.
+  const byCause = groupBy(unservedOf(bridge, uptimeSeconds), ({ from, to, name, id = name, why }) => [
+    JSON.stringify([from, to, why, why === "no_function" ? name : id]),
+  ]);
+  const sentences = Array.from(byCause.values(), (same) => {
+    const first = same[0]!;
+    return sentenceAbout(first, first.isFunction ? namesOf(same) : writtenName(registeredName(first.name)));
+  });
+  const more = sentences.length - MAX_SENTENCES;
+  return [
+    ...sentences.slice(0, MAX_SENTENCES),
+    ...(more > 0 ? [`${counted(more, "more name")} cannot be reached.`] : []),
+  ];
+}
+
+/** A sick node fails many functions at once, so it gets one sentence for each calling cluster. */
+export function failingNodes({ targets }: BridgeStatus): { from: string; node: string; sentence: string }[] {
+  const all = targets.flatMap(({ from, to, name, nodes }) =>
+    nodes.filter(({ failing }) => failing).map(({ node, ejected }) => ({ from, to, name, node, ejected })),
+  );
+  const byNode = groupBy(all, ({ from, to, node, ejected }) => [JSON.stringify([from, to, node, ejected])]);
+
+  return Array.from(byNode.values(), (same) => {
+    const { from, node, ejected } = same[0]!;
+    const sentence = `Calls from ${from} to ${namesOf(same)} fail on ${node}${ejected ? ", which is ejected" : ""}.`;
+    return { from, node, sentence };
+  }).slice(0, MAX_SENTENCES);
+}
+
+/** Names the first of several functions, and counts the rest. */
+export function namesOf(targets: readonly { readonly name: string }[]): string {
+  return `${targets[0]!.name}${targets.length > 1 ? ` and ${targets.length - 1} more` : ""}`;
+}
+
+function lossOf({ from, to, isFunction }: Unserved, subject: string): string {
+  return `${from} cannot ${isFunction ? `call ${subject} in` : `reach ${subject} of`} ${to}`;
+}
+
+function sentenceAbout(route: Unserved, subject: string): string {
+  return `${lossOf(route, subject)}: ${WHY[route.why].reason}.`;
+}
+
+function unservedOf(bridge: BridgeStatus, uptimeSeconds: number): Unserved[] {
+  const nowhere = bridge.names.filter(({ nowhereMs = 0 }) => nowhereMs >= NOWHERE_MS);
+  const functions = uptimeSeconds * 1000 >= NOWHERE_MS ? functionsWithoutNode(bridge) : [];
+  return [...nowhere.map((one) => missing(one, bridge)), ...functions];
+}
+
+function missing({ from, to, name }: RouteNameStatus, { targets }: BridgeStatus): Unserved {
+  const own = targets.filter(
+    (one) => one.from === from && one.to === to && registeredName(one.name) === name,
+  );
+  const hasNoNode =
+    own.length > 0 && own.every(({ nodes }) => nodes.every(({ state }) => state === "disconnected"));
+  const why = hasNoNode ? "no_node" : "no_process";
+  return { from, to, name: own[0]?.name ?? writtenName(name), isFunction: false, why };
+}
+
+function functionsWithoutNode({ targets }: BridgeStatus): Unserved[] {
+  return withoutWorkingNode(targets).flatMap(({ id, from, to, name, kind, nodes }) => {
+    const states = nodes.map(({ state }) => state).filter((state) => state !== "disconnected");
+    if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing"))
+      return [];
+    const why = states.includes("not ready") ? "not_ready" : states.length > 0 ? "no_function" : "no_node";
+    return [{ id, from, to, name, isFunction: true, why }];
+  });
+}
+
+/** Calls to frozen nodes are not counted until those answer or disconnect, so only their state shows this outage. */
+function silentRoutes({ targets }: BridgeStatus): Unserved[] {
+  return withoutWorkingNode(targets)
+    .filter(({ nodes }) => nodes.some(({ state }) => state === "silent"))
+    .map((route) => ({ ...route, isFunction: route.kind === "function", why: "silent" }));
+}
+
+function withoutWorkingNode(targets: BridgeStatus["targets"]): ReturnType<typeof routeNodes> {
+  const works = ({ nodes }: Pick<BridgeStatus["targets"][number], "nodes">): boolean =>
+    nodes.some(({ state }) => state === "up" || state === "starting" || state === "stopping");
+  // The daemon does this every few seconds, so a healthy bridge must not pay for merging a thousand routes.
+  return targets.every(works) ? [] : routeNodes(targets).filter((route) => !works(route));
+}
