@@ -148,16 +148,21 @@ function hasEnded(
   lasting: readonly Tracked[],
 ): boolean {
   if (secondsAgo >= EXPIRING_SECONDS) return false;
-  const own = new Set(routes);
+  // A cluster is back even if the calls that failed meanwhile are still listed.
+  const own = new Set(isUnreachable(record) ? [] : routes);
   return !lasting.some((other) => {
     const { id, code } = other.record;
     const isSameCluster = cluster !== undefined && other.cluster === cluster;
     return (
       id === record.id ||
-      (isSameCluster && (code === record.code || code.endsWith("_unreachable"))) ||
+      (isSameCluster && (code === record.code || isUnreachable(other.record))) ||
       other.routes.some((route) => own.has(route))
     );
   });
+}
+
+function isUnreachable({ code }: RecordedProblem): boolean {
+  return code === "cluster_unreachable" || code === "standby_unreachable";
 }
 
 /** Peers choose much of a problem's text, so it is cut short. */
