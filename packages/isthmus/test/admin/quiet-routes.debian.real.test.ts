@@ -21,6 +21,7 @@ const STEADY = [
   ["a denial", "IsthmusSignalsDenied", scrape(), denied("api:run/1", "strict boundary")],
   ["a denial by a rule", "IsthmusSignalsDenied", scrape(), denied("api:*", "denied")],
   ["a denial of a rule's function", "IsthmusSignalsDenied", scrape(), denied("(rpc)", "strict boundary")],
+  ["a broadcast that a rule denies", "IsthmusSignalsDenied", scrape(), denied("(group)", "denied")],
   ["a failure", "IsthmusCallsFail", calls("api:run/1", 0, 0), calls("api:run/1", 1, 1)],
   ["a failure under a busy pattern", "IsthmusCallsFail", calls("api:*", 0, 0), calls("api:*", 1, 1000)],
   ["a slow call", "IsthmusCallsSlow", slow(0), slow(1)],
@@ -49,6 +50,25 @@ it.each([
 
 it("a busy function may fail now and then", () => {
   expect(firedAlerts(repeated(calls("api:run/1", 0, 0), calls("api:run/1", 1, 1000)))).toEqual([]);
+});
+
+it.each([
+  ["api:find/1", { cancelled: 75, answered: 25, raised: 0 }, []],
+  ["api:find/1", { cancelled: 90, answered: 10, raised: 0 }, []],
+  ["api:find/1", { cancelled: 6, answered: 93, raised: 1 }, []],
+  ["api:*", { cancelled: 75, answered: 25, raised: 0 }, []],
+  ["api:find/1", { cancelled: 95, answered: 5, raised: 0 }, ["IsthmusCallsFail"]],
+  ["api:find/1", { cancelled: 60, answered: 30, raised: 10 }, ["IsthmusCallsFail"]],
+  ["api:*", { cancelled: 75, answered: 1000, raised: 1 }, ["IsthmusCallsFail"]],
+])("%s with %o each minute fires %j", (name, { cancelled, answered, raised }, alerts) => {
+  const after = (minutes: number) =>
+    scrape(
+      `isthmus_call_failures_total{name="${name}"} ${minutes * (cancelled + raised)}`,
+      `isthmus_calls_abandoned_total{name="${name}"} ${minutes * cancelled}`,
+      `isthmus_calls_cancelled_total{name="${name}"} ${minutes * cancelled}`,
+      `isthmus_call_duration_seconds_count{name="${name}"} ${minutes * (cancelled + answered)}`,
+    );
+  expect(firedAlerts(repeated(after(0), after(1), { bridges: 1 }))).toEqual(alerts);
 });
 
 const overTime = (metricsAt, minutes = 30) => Array.from({ length: minutes }, (_, at) => metricsAt(at));
