@@ -68,9 +68,9 @@ export function compacted(term: Term): Term {
   });
 }
 
-/** Whether `bytes` belongs to a term that {@link compacted} has copied. */
-export function isCompacted(bytes: Uint8Array): boolean {
-  return ownMemory.has(bytes.buffer);
+/** Whether `memory` belongs to a term that {@link compacted} has copied. */
+export function isCompacted(memory: ArrayBufferLike): boolean {
+  return ownMemory.has(memory);
 }
 
 /** Unlike `Buffer.from`, this avoids Node's shared pool, where a small copy would keep 8 KiB in memory. */
