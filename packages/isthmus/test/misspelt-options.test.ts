@@ -1,9 +1,14 @@
 // The libraries refuse a misspelt option that would protect something, instead of running without it.
+
+import { checkOptions } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { startNode } from "@isthmus/core";
 import { startEpmdServer } from "@isthmus/epmd-client";
 import { startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
 import { expect, it } from "vitest";
+import { STARTER } from "../../../test/support/guides.ts";
+import { parseConfig } from "../src/config/config.ts";
+import { LEASES, POOL, RUN, WEB } from "./config/complete-files.ts";
 
 const node = (more) => startNode({ name: "a@127.0.0.1", cookie: "c", epmd: false, listen: false, ...more });
 const acceptor = () => new TrunkAcceptor({ site: "south" });
@@ -31,3 +36,12 @@ it.each([
     message: expect.stringContaining(message),
   });
 });
+
+it.each([RUN.replace("${LEASE}", LEASES[0]), POOL, WEB, STARTER])(
+  "the bridge knows every key of what a file loads as (%#)",
+  async (text) => {
+    const env = { SHOP_HOSTS: "10.0.0.1", BILLING_HOSTS: "10.0.1.1" };
+    const config = await parseConfig(text, { file: "isthmus.yaml", env, withoutSecrets: true });
+    expect(checkOptions(config).filter(({ message }) => message.startsWith("is not"))).toEqual([]);
+  },
+);
