@@ -5,7 +5,7 @@
 #
 #   VERSION   25 (bookworm)  27 (trixie)  29 (forky, else sid), or SUITE:NAME as in "sid:29"
 #   DIR       default ${ISTHMUS_OTP_DIR:-$HOME/.cache/isthmus/otp}/VERSION ; DIR/bin then has erl, erlc, escript, epmd,
-#             erl_call (and elixir, iex, mix when "elixir" is given as an extra package)
+#             erl_call (and elixir, iex, mix or rebar3 when their package is given as an extra)
 #   extras    more packages from that suite, such as elixir, erlang-dev, rabbitmq-server or ejabberd.
 #             RabbitMQ is put into DIR/extra/usr/lib/rabbitmq.
 # The script runs apt with its own lists and state to resolve the dependencies in that suite. It downloads and unpacks only
@@ -113,6 +113,7 @@ loader=$(basename "$(find "$tmp/lib-all" -name 'ld-linux*.so.*' | head -n1)")
 [ -n "$loader" ] || { echo "otp-matrix: the downloaded packages contain no ld.so" >&2; exit 1; }
 
 mv "$tmp/usr/lib/erlang" "$tmp/erlang"
+[ -f "$tmp/usr/bin/rebar3" ] && mv "$tmp/usr/bin/rebar3" "$tmp/rebar3"
 [ -d "$tmp/usr/lib/elixir" ] && mv "$tmp/usr/lib/elixir" "$tmp/elixir"
 # Erlang libraries outside /usr/lib/erlang (ejabberd's erlang-p1-*) go beside OTP's own
 find "$tmp/usr/lib" -maxdepth 4 -type d -name ebin ! -path '*/rabbitmq/*' | while read -r ebin; do
@@ -149,6 +150,7 @@ for program in erl erlc escript erl_call epmd; do
        chmod +x "$tmp/bin/$program" ;;
   esac
 done
+[ -f "$tmp/rebar3" ] && mv "$tmp/rebar3" "$tmp/bin/rebar3"
 if [ -d "$tmp/elixir" ]; then
   for program in elixir elixirc iex mix; do
     [ -e "$tmp/elixir/bin/$program" ] || continue

@@ -12,7 +12,7 @@ const allPeers = {
   packages: [
     ...beam.packages,
     ...["ssl", "public-key", "asn1", "syntax-tools", "tools", "eunit", "inets"].map(erlang),
-    ...["runtime-tools", "ssh", "dev", "jinterface", "dialyzer"].map(erlang),
+    ...["runtime-tools", "ssh", "dev", "jinterface", "dialyzer", "common-test"].map(erlang),
     "elixir",
     "rebar3",
     "default-jdk-headless",

@@ -84,16 +84,20 @@ export function withoutErlangVariables(env) {
   );
 }
 
-/** @param {number} release @returns {Promise<string | undefined>} the folder, or undefined if the release is not available */
-export async function buildOtp(release, folder = join(buildFolder(), String(release))) {
+/**
+ * @param {number} release
+ * @param {string[]} extras the packages to add, of which `elixir` and `rebar3` get a program in `bin`
+ * @returns {Promise<string | undefined>} the folder, or undefined if the release is not available
+ */
+export async function buildOtp(release, folder = join(buildFolder(), String(release)), extras = ["elixir"]) {
   if (!isDebian()) return existsSync(join(folder, ".otp-matrix")) ? folder : undefined;
   // The script ends at once if the cache already has the packages that it wants.
   const script = join(root, "scripts", "otp-matrix.sh");
   const env = { OTP_MATRIX_CACHE: join(buildFolder(), "downloads"), ...process.env };
   const ok = await quietStep(
-    `Making Erlang/OTP ${release} and Elixir in ${folder}`,
+    `Making Erlang/OTP ${release} and ${extras.join(" and ")} in ${folder}`,
     "bash",
-    [script, String(release), folder, "elixir"],
+    [script, String(release), folder, ...extras],
     { env },
   );
   return ok ? folder : undefined;

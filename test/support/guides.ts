@@ -14,6 +14,7 @@ const GUIDES = {
   failover: "docs/guides/failover.md",
   clients: "docs/nodejs/call-elixir.md",
   partners: "docs/guides/partners.md",
+  erlang: "docs/guides/erlang.md",
   sites: "docs/guides/two-sites.md",
 } as const;
 
