@@ -20,7 +20,7 @@ import { main, run, StepFailed, secondsSince } from "./lib/run.mjs";
 /** The other runtimes to try, each as its npm package, version and arguments. */
 const runtimes = [
   ["node", "20.19.0"], // the oldest in `engines`
-  ...(process.argv.includes("--nightly") ? [22, 24, 26] : [26]).map((release) => ["node", release]),
+  ...[22, 24, 26].map((release) => ["node", release]),
   ["bun", 1],
   ["deno", 2, "run", "--allow-all"],
 ];

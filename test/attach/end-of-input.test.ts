@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { startBeam } from "../support/beam.ts";
 import { BridgeCommands, command, start } from "../support/bridge-command.ts";
 import { startEpmd } from "../support/epmd.ts";
-import { eachOtp, type OtpRelease, requireOtp } from "../support/peers.ts";
+import { eachOtp, inTurn, type OtpRelease, requireOtp } from "../support/peers.ts";
 
 const SECRET = "alice-0123456789abcdef";
 const IEX = 'iex --name "me$$@127.0.0.1" --remsh "$RELEASE_NODE"';
@@ -101,7 +101,7 @@ eachOtp(
       await survives();
     });
   },
-  [25, 27, 29],
+  inTurn([25, 27, 29]),
 );
 
 it("the end of an Erlang shell's input leaves a node with OTP 25 running", { timeout: 240_000 }, async () => {

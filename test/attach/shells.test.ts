@@ -6,7 +6,7 @@ import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { buildRelease, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
-import { eachOtp } from "../support/peers.ts";
+import { eachOtp, inTurn } from "../support/peers.ts";
 import { startProduction } from "./scene.ts";
 
 const IEX = "iex --name me@127.0.0.1 --remsh {node}";
@@ -146,6 +146,6 @@ describeNetwork("remote shells", () => {
           }),
       );
     },
-    [25, 27, 29],
+    inTurn([25, 27, 29]),
   );
 });

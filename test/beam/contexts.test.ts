@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import type { Beam } from "../support/beam.ts";
 import type { Started } from "../support/bridge-command.ts";
 import { elixir } from "../support/elixir-beam.ts";
-import { eachOtp } from "../support/peers.ts";
+import { eachOtp, inTurn } from "../support/peers.ts";
 import { ServiceScene } from "./service-scene.ts";
 import { root } from "./tools.ts";
 
@@ -119,5 +119,5 @@ eachOtp(
       await outageRaises(applications);
     });
   },
-  [25, 29],
+  inTurn([25, 29]),
 );

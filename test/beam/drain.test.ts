@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { eachOtp } from "../support/peers.ts";
+import { eachOtp, inTurn } from "../support/peers.ts";
 import { ServiceScene, served } from "./service-scene.ts";
 
 const BRIDGE = "'a_shop@127.0.0.1'";
@@ -83,7 +83,7 @@ eachOtp(
       await expectDrainToWait(billing);
     });
   },
-  [25, 29],
+  inTurn([25, 29]),
 );
 
 it("a function that hangs and a frozen bridge hold it only until the timeout", async () => {

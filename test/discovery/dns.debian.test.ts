@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { type Knot, startKnot } from "../support/knot.ts";
-import { eachOtp, type OtpRelease } from "../support/peers.ts";
+import { eachOtp, inTurn, type OtpRelease } from "../support/peers.ts";
 
 // Real nodes of one basename at addresses of their own, a real name server that knows them, and our node, which
 // knows nothing but the server and the name.
@@ -149,5 +149,5 @@ eachOtp(
       }
     });
   },
-  [25, 27, 29],
+  inTurn([25, 27, 29]),
 );

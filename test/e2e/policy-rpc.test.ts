@@ -1,6 +1,6 @@
 import type { BridgeOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
-import { availableRows } from "../support/peers.ts";
+import { availableRows, inTurn } from "../support/peers.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const RULES: BridgeOptions["policy"] = [
@@ -32,11 +32,13 @@ const RULES: BridgeOptions["policy"] = [
 ];
 
 describe.each(
-  availableRows([
-    [25, 27],
-    [27, 29],
-    [29, 25],
-  ]),
+  availableRows(
+    inTurn([
+      [25, 27],
+      [27, 29],
+      [29, 25],
+    ]),
+  ),
 )("functions of another cluster that the policy lists: OTP %i calls OTP %i", (otpA, otpB) => {
   let clusters: TwoClusters;
   afterEach(() => clusters?.stop());

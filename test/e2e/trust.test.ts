@@ -3,17 +3,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { availableRows, requireOtp } from "../support/peers.ts";
+import { availableRows, inTurn, requireOtp } from "../support/peers.ts";
 import { startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const B1 = "'b1@127.0.0.1'";
 
 /** All that distribution can do, asked of the mirror of b1: what it is between two nodes of one cluster. */
 describe.each(
-  availableRows([
-    [25, 25],
-    [29, 29],
-  ]),
+  availableRows(
+    inTurn([
+      [25, 25],
+      [29, 29],
+    ]),
+  ),
 )("between clusters that trust each other fully: OTP %i and %i", (otpA, otpB) => {
   let clusters: TwoClusters;
   let b: Beam;

@@ -8,7 +8,7 @@ import {
   type NetworkHost,
   startNetwork,
 } from "../support/network-namespaces.ts";
-import { eachOtp, type OtpRelease, otpReleases } from "../support/peers.ts";
+import { eachOtp, inTurn, type OtpRelease, otpReleases } from "../support/peers.ts";
 import { until } from "../support/two-clusters.ts";
 import { isMesh, Member, stays, timed } from "./mesh.ts";
 
@@ -223,6 +223,6 @@ describeNetwork("isthmus form beside real BEAM nodes", () => {
         }
       });
     },
-    [25, 27],
+    inTurn([25, 27]),
   );
 });

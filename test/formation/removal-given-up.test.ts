@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { parseFormConfig } from "../../packages/isthmus/src/form/config.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
-import { eachOtp } from "../support/peers.ts";
+import { eachOtp, inTurn } from "../support/peers.ts";
 
 const patiently = { timeout: 30_000, interval: 20 };
 
@@ -75,5 +75,5 @@ topologies: { main: { strategy: epmd, config: { hosts: [b@127.0.0.1] }, removal:
       expect(loud.filter(({ message }) => message === "disconnect failed")).toEqual([]);
     });
   },
-  [25, 27],
+  inTurn([25, 27]),
 );

@@ -5,7 +5,7 @@ import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { root } from "../support/pages.ts";
-import { eachOtp } from "../support/peers.ts";
+import { eachOtp, inTurn } from "../support/peers.ts";
 
 const FIRST_SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const SOON = { timeout: 60_000, interval: 50 };
@@ -225,5 +225,5 @@ ${route("Billing.Api.*")}${more}
       expect(log().match(REPORT)!.length).toBeGreaterThan(100);
     }, 240_000);
   },
-  [25, 29],
+  inTurn([25, 29]),
 );

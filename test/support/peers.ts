@@ -57,6 +57,20 @@ export function availableRows<const Row extends readonly (OtpRelease | string)[]
   return [...distinct.values()];
 }
 
+/**
+ * Takes the releases, or the rows with releases, on which a test only repeats itself. The nightly run uses all of
+ * them. `--all` and a named file use one whose releases are installed, which the commit chooses.
+ */
+export function inTurn<const Variant extends OtpRelease | readonly (OtpRelease | string)[]>(
+  variants: readonly Variant[],
+): readonly Variant[] {
+  const rotation = process.env["ISTHMUS_ROTATION"];
+  const isInstalled = (cell: OtpRelease | string) => typeof cell === "string" || !("missing" in peerOf(cell));
+  const possible = variants.filter((variant) => [variant].flat().every(isInstalled));
+  if (rotation === undefined || possible.length === 0) return variants;
+  return [possible[Number(rotation) % possible.length]!];
+}
+
 export function skipRepetition(title: string): void {
   test.skip(`${title}: it repeats other tests with a release of OTP that is not installed`, () => {});
 }
@@ -89,11 +103,7 @@ const DEPENDS_ON_RELEASE = /\/(dist-handshake|etf|interop|groups|attacks|policy|
 
 /** The full check uses the oldest release and the newest one that is installed, or one release that changes with the commit. */
 function defaultReleases(): readonly OtpRelease[] {
-  const rotation = process.env["ISTHMUS_ROTATION"];
-  if (rotation !== undefined && !DEPENDS_ON_RELEASE.test(expect.getState().testPath ?? "")) {
-    const installed = otpReleases();
-    return [installed[Number(rotation) % installed.length]?.otp ?? 25];
-  }
+  if (!DEPENDS_ON_RELEASE.test(expect.getState().testPath ?? "")) return inTurn([25, 27, 29]);
   return isNightly || "missing" in peerOf(29) ? [25, 27, 29] : [25, 29];
 }
 

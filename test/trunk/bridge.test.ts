@@ -1,14 +1,16 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { availableRows } from "../support/peers.ts";
+import { availableRows, inTurn } from "../support/peers.ts";
 import { BRIDGE, Ends, startTwoBridges, type TwoBridges, until } from "../support/two-bridges.ts";
 
 const ORDERS = `{orders, ${BRIDGE}}`;
 
 describe.each(
-  availableRows([
-    [25, 25],
-    [27, 25],
-  ]),
+  availableRows(
+    inTurn([
+      [25, 25],
+      [27, 25],
+    ]),
+  ),
 )("clusters of two sites, OTP %i and %i", (otpShop, otpBilling) => {
   const ends = new Ends();
   let two: TwoBridges;
