@@ -69,6 +69,19 @@ it("a node stays while it is connected, or while its pids cross in either direct
   expect(returned[3].node).toBe(shop.own.self);
 });
 
+it("an idle node stays while it has a mirror, or is about to get one", () => {
+  const billing = cluster("billing");
+  const shop = callersOf(billing, "shop");
+  const pids = ["mirrored", "settling"].map((name) => pidOf(name));
+  const proxies = pids.map((pid) => shop.there.pid(pid));
+  const [mirrored, settling] = billing.map.entries;
+  mirrored.isMirrored = true;
+  billing.map.settle(settling, new Promise(() => undefined));
+
+  shop.deploy(500);
+  expect(proxies.map((proxy) => shop.back.pid(proxy))).toEqual(pids);
+});
+
 it("a busy cluster does not take the share of a quiet one", () => {
   const billing = cluster("billing");
   const [shop, stock] = [callersOf(billing, "shop"), callersOf(billing, "stock")];

@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 const OWN = "certificate: own.pem, key: own.key";
 const CROSS = "certificate: cross.pem, key: own.key";
 
-describe("the watched CA", { tags: ["long"] }, () => {
+describe("the watched CA", () => {
   let made: Certificates;
   beforeAll(() => {
     made = new Certificates();
@@ -20,6 +20,7 @@ describe("the watched CA", { tags: ["long"] }, () => {
     const own = made.certificate("own", signer, "IP:127.0.0.1", 365);
     made.file("cross.pem", own.cert + made.crossSign(signer, retired, 400).cert);
     made.file("all.pem", `${retired.cert}${signer.cert}${successor.cert}`.replaceAll("\n", "\r\n"));
+    made.file("intermediate.pem", made.crossSign(signer, successor, 50).cert);
     made.file("renewed.pem", signer.cert + made.renew(signer, 500).cert);
   });
   afterAll(() => made.remove());
@@ -39,6 +40,7 @@ describe("the watched CA", { tags: ["long"] }, () => {
     ["is the renewed one, if it has kept its key", `${OWN}, ca: renewed.pem`, "ca", 500],
     ["is the trusted root, although an older one has signed it too", `${CROSS}, ca: all.pem`, "ca", 100],
     ["is the older root, if only that is trusted", `${CROSS}, ca: [successor.pem, retired.pem]`, "ca[1]", 5],
+    ["is the intermediate, if it expires before its root", `${OWN}, ca: [successor.pem, intermediate.pem]`, "ca[1]", 50],
     [
       "expires last, if none has signed our certificate",
       `${OWN}, ca: [successor.pem, retired.pem]`,
