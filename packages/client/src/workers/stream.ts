@@ -12,19 +12,20 @@ import { isPlainObject } from "../values/objects.ts";
 const STREAM = atom("$stream");
 const MORE = atom("$more");
 
-/** A request whose caller wants a stream. */
-export interface StreamRequest {
+/** Where a stream's values go, and how many may be sent at first. */
+export interface StreamTarget {
   readonly alias: Reference;
   readonly window: number;
-  readonly request: Term;
 }
 
 /** Returns undefined for an ordinary call. */
-export function streamRequest(message: Term): StreamRequest | undefined {
+export function streamRequest(
+  message: Term,
+): { readonly request: Term; readonly stream: StreamTarget } | undefined {
   if (!(message instanceof Tuple) || message.elements[0] !== STREAM) return undefined;
   const [, alias, window, request] = message.elements;
   const isValid = alias instanceof Reference && typeof window === "number" && request !== undefined;
-  return isValid ? { alias, window, request } : undefined;
+  return isValid ? { request, stream: { alias, window } } : undefined;
 }
 
 /** Whether a handler's result is a generator or another asynchronous iterable, such as a readable stream. */
@@ -98,7 +99,7 @@ export class WorkerStreams {
   /** Sends all values, as fast as the reader takes them. If the reader goes away, the iterator is closed. */
   async send(
     source: AsyncIterable<unknown> | Iterable<unknown>,
-    { alias, window }: StreamRequest,
+    { alias, window }: StreamTarget,
     signal: AbortSignal,
     deliver: (value: unknown) => Promise<unknown> | undefined,
   ): Promise<void> {

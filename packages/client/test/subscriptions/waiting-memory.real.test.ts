@@ -53,3 +53,26 @@ it.each([
   await expectOwnSize();
   expect((await stalled[0].next()).value).toEqual(note(0));
 });
+
+it("a worker's open calls and streams do not hold their neighbours", async () => {
+  const { fake, open } = await startFake();
+  const finishers: unknown[] = [];
+  const wait = () => new Promise((finish) => finishers.push(finish));
+  async function* feed() {
+    yield await wait();
+  }
+  const { pid } = await (await open()).serve("reports", { ping: () => 1, wait, feed });
+  const ping = () => fake.call(pid, tuple(atom("ping"), "x".repeat(30_000)));
+  await ping();
+
+  const before = bytesInBuffers();
+  for (let i = 0; i < 40; i++) {
+    const stream = tuple(atom("$stream"), fake.spawn().alias(), 1, tuple(atom("feed"), "a note"));
+    for (const request of [tuple(atom("wait"), "a note"), stream]) {
+      fake.call(pid, request, { timeoutMs: Infinity }).catch(() => undefined);
+      await ping();
+    }
+  }
+  expect(finishers).toHaveLength(80);
+  await expect.poll(() => bytesInBuffers() - before).toBeLessThan(500_000);
+});
