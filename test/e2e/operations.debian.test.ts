@@ -121,7 +121,7 @@ describe("a running bridge", () => {
     await expect.poll(() => bridge.metric(`isthmus_call_failures_total${orders}`)).toBe(1);
     const down = start([command, "status", "--url", bridge.url]);
     expect(await down.ended).toBe(0);
-    expect(down.output).toMatch(/The nodes of billing have stopped.*\n +billing1@127.0.0.1 \(/);
+    expect(down.output).toMatch(/The nodes of billing have stopped.*\n +billing1@127.0.0.1 \(/s);
 
     billing = await startBilling();
     await billing.eval("isthmus_probe:orders(orders)");

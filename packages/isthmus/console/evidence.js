@@ -19,7 +19,7 @@ export function describeEvidence(evidence, where) {
       ? `In ${period}, ${where} had ${counted(calls, "call")}, and ${percent(successes / calls)} succeeded.`
       : `In ${period}, ${where} had no ${cancelled > 0 ? "finished calls" : messages > 0 ? "calls" : "traffic"}.`,
     cancelled > 0 && `Callers cancelled ${counted(cancelled, "other call")}.`,
-    messages > 0 && `${counted(messages, "one-way message")} crossed.`,
+    calls === 0 && messages > 0 && `${counted(messages, "one-way message")} crossed.`,
     slowest && `The slowest route is ${named(slowest)}, with a mean of ${duration(slowest.ms)}.`,
   ];
 

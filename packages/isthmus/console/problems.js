@@ -77,8 +77,8 @@ function card(problem, copied) {
       "",
       h("h3", "", h("span", "kind", headingOf(problem)), " ", title),
       where && h("span", "quiet", ` ${where}`),
-      details.length > 0 && explanation,
       affected.length > 0 && h("ul", "affected", ...affected.map((text) => h("li", "", text))),
+      details.length > 0 && explanation,
       entry && h("div", "code", h("pre", "", entry), copy),
       targets &&
         h(
@@ -88,6 +88,6 @@ function card(problem, copied) {
           h("ul", "", ...targets.toSorted().map((name) => h("li", "", name))),
         ),
     ),
-    h("div", "quiet when", ...[periodOf(problem), when].map((text) => text && h("p", "", text))),
+    h("p", "quiet when", ...[periodOf(problem), when].map((text) => text && h("span", "", `${text} `))),
   );
 }

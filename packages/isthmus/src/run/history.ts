@@ -2,7 +2,7 @@
 // ended, or what the last minute's traffic was. The result is `recent` in `/status`.
 
 import type { BridgeStatus } from "@isthmus/bridge";
-import type { Clock, Timer } from "@isthmus/wire";
+import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Problem } from "../../console/overview.js";
 import { headingOf, isSerious, keyOf } from "../../console/words.js";
 import type { Recent, RecordedProblem, WaitingCalls } from "../admin/status.ts";
@@ -39,6 +39,7 @@ interface Tracked extends Pick<Problem, "cluster" | "secondsAgo"> {
 export interface HistoryOptions {
   readonly status: () => Sampled;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** @default Date.now */
   readonly dateNow?: () => number;
 }
@@ -63,7 +64,7 @@ export class History {
     this.#traffic = new TrafficHistory(clock.now());
     this.#sampledAt = new Date(dateNow()).toISOString();
     this.#startingSince = clock.now();
-    this.#timer = clock.after(STARTING_SAMPLE_MS, this.#sample);
+    this.#timer = clock.after(STARTING_SAMPLE_MS, this.#tick);
   }
 
   recent(bridge: BridgeStatus | undefined): Recent {
@@ -85,7 +86,18 @@ export class History {
     return { sampledAt: this.#sampledAt, delayMs: this.#delay.delayMs, waiting: this.#waiting };
   }
 
-  readonly #sample = (): void => {
+  readonly #tick = (): void => {
+    let isStarting = false;
+    try {
+      isStarting = this.#sample() !== "standby" && this.#startingSince !== undefined;
+    } catch (err) {
+      // A fault in the views must not stop a bridge that carries calls.
+      this.#options.logger.error({ err }, "status not sampled");
+    }
+    this.#timer = this.#options.clock.after(isStarting ? STARTING_SAMPLE_MS : SAMPLE_MS, this.#tick);
+  };
+
+  #sample(): Sampled["state"] {
     const { clock, dateNow } = this.#options;
     const now = clock.now();
     const status = this.#options.status();
@@ -108,9 +120,8 @@ export class History {
       if ((works && !problems.some(isSerious)) || now - this.#startingSince >= START_MS)
         this.#startingSince = undefined;
     }
-    const isStarting = this.#startingSince !== undefined && status.state !== "standby";
-    this.#timer = clock.after(isStarting ? STARTING_SAMPLE_MS : SAMPLE_MS, this.#sample);
-  };
+    return status.state;
+  }
 
   #track(problems: readonly Problem[], now: number): void {
     const before = this.#tracked;

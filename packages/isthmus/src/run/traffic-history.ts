@@ -70,6 +70,7 @@ export class TrafficHistory {
     const active = new Set([...recent, ...latest].map(keyOf));
     const silent = [...this.#busy.values()]
       .filter((route) => now - route.at >= SILENT_MS && !active.has(keyOf(route)))
+      .filter((route) => !isLeftToOthers(route, bridge))
       .sort((a, b) => b.at - a.at)
       .slice(0, MAX_SILENT);
     return {
@@ -154,9 +155,19 @@ function routesOf(bridge: BridgeStatus) {
   return routes;
 }
 
+/** In a pool, only a bridge with a seat gets a cluster's broadcasts, and seats move between the bridges. */
+function isLeftToOthers(route: Exported, bridge: BridgeStatus): boolean {
+  const seats = bridge.pool?.clusters.find(({ cluster }) => cluster === route.from)?.seats;
+  return seats === 0 && isOfGroups(route, bridge);
+}
+
+function isOfGroups({ from, to, name }: Exported, bridge: BridgeStatus): boolean {
+  return name === routeName([{ from, to, name: "(group)" }], bridge);
+}
+
 /** A renamed topic looks like silence, because its broadcasts stay at home. */
 function filteredOf({ from, to, name }: Exported, bridge: BridgeStatus): number {
-  if (name !== routeName([{ from, to, name: "(group)" }], bridge)) return 0;
+  if (!isOfGroups({ from, to, name }, bridge)) return 0;
   const own = bridge.groups.filter((entry) => entry.from === from && entry.to === to);
   return sum(own.map(({ broadcasts }) => broadcasts?.filtered ?? 0));
 }

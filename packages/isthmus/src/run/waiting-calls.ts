@@ -1,4 +1,4 @@
-// Finds the functions that have stopped answering. A call counts as slow or abandoned only when it ends, so nothing
+// Finds the functions and servers that have stopped answering. A call counts as slow or abandoned only when it ends, so nothing
 // else would show a hang for as long as the callers' timeout.
 
 import type { BridgeStatus, TrafficStatus } from "@isthmus/bridge";
@@ -25,10 +25,9 @@ export class WaitingWatch {
   sample({ targets, traffic, durationBounds }: BridgeStatus, at: number): WaitingCalls[] {
     const before = this.#samples;
     this.#samples = new Map();
-    // A pattern may also cover long polls, and a server may also serve streams.
+    // A pattern may also cover long polls.
     const crowded = targets.filter(
-      ({ kind, name, nodes }) =>
-        kind === "function" && !name.includes("*") && sum(nodes.map(({ inFlight }) => inFlight)) >= MIN_CALLS,
+      ({ name, nodes }) => !name.includes("*") && sum(nodes.map(({ inFlight }) => inFlight)) >= MIN_CALLS,
     );
     if (crowded.length === 0) return [];
 
@@ -36,7 +35,7 @@ export class WaitingWatch {
     const waiting = routeNodes(crowded).flatMap(({ from, to, name, nodes }) => {
       const key = keyOf({ from, to, name });
       const own = counters.get(key);
-      if (own === undefined || !isUsuallyFast(own, durationBounds)) return [];
+      if (own === undefined || own.hasStreams || !isUsuallyFast(own, durationBounds)) return [];
 
       const now = {
         at,

@@ -185,7 +185,7 @@ function reasonOf(cluster: ClusterStatus): string {
   if (error !== undefined) return `Connections to ${id} time out or are blocked (${error}).`;
   if (failures.some(({ error }) => error !== "NODE_NOT_REGISTERED"))
     return `The nodes of ${id} have stopped, or their ports are closed.`;
-  if (failures.length > 0) return `The nodes of ${id} have stopped.`;
+  if (failures.length > 0) return `The nodes of ${id} have stopped, or epmd does not know them.`;
   if (topologies.some(({ discoveryError, failedHosts }) => discoveryError ?? failedHosts))
     return `Discovery fails for ${id}.`;
   return `The bridge is connected to no node of ${id}.`;

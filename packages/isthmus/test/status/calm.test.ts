@@ -1,0 +1,123 @@
+// A false alarm teaches people to look away. These scenes must show no outage and no warning at any moment, and
+// their summary must state only what the bridge has seen.
+import { describe, expect, it } from "vitest";
+import { OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { stateOf } from "../../console/words.js";
+import { changed, type Scene, startScene } from "./scene.ts";
+
+const LONG = { tags: ["long"] };
+
+function calmlyDuring(scene: Scene, seconds: number, each: (at: number) => unknown): Promise<void> {
+  return scene.during(seconds, (at) => {
+    scene.expectCalm();
+    return each(at);
+  });
+}
+
+function expectEverywhere(scene: Scene, text: RegExp): void {
+  for (const [view, screen] of Object.entries(scene.screens())) expect(screen, view).toMatch(text);
+}
+
+it("a night without calls is ready, and says since when the route has been silent", async () => {
+  await using scene = await startScene();
+  expectEverywhere(scene, /had no traffic/);
+
+  scene.work.fill(scene.takes(250));
+  await calmlyDuring(scene, 20, (at) => scene.call(at % 3));
+  expectEverywhere(scene, /had (40|80) calls, and 100 % succeeded. The slowest route is api .* 250 ms/);
+  expect(scene.screens().status).not.toContain("silent");
+
+  for (let i = 0; i < 20; i++) await scene.pass(5000);
+  expectEverywhere(scene, /had no traffic. api \(shop to billing\) was busy, and has been silent since/);
+  expect(scene.screens()["status of a pool"]).toContain("In the last minute, all 2 bridges had");
+  expect(stateOf(scene.overview())).toEqual({ colour: "good", text: "Ready" });
+
+  await scene.during(1, () => scene.call(0));
+  expect(scene.screens().status).not.toContain("silent");
+});
+
+describe("no alarm comes from", LONG, () => {
+  it.each([
+    ["a function that is always slow", 0],
+    ["long polls, half of which are answered at once", 0.5],
+    ["long polls, most of which are answered at once", 0.8],
+  ])("%s", async (_, quickShare) => {
+    await using scene = await startScene();
+    scene.work.fill((i) => (i > 0 || scene.random() < quickShare ? OK : scene.takes(15_000)()));
+    await calmlyDuring(scene, 60, (at) => scene.call(at % 4 === 3 ? 1 : 0, { timeoutMs: 60_000 }));
+    expectEverywhere(scene, /The slowest route is api/);
+  });
+
+  it.each([
+    ["in turn", (_: Scene, at: number) => at % 4 < 3],
+    ["at random", (scene: Scene, at: number) => at > 0 && scene.random() < 0.75],
+  ])("a search box that cancels three of four calls %s", async (_, isCancelled) => {
+    await using scene = await startScene();
+    scene.work.fill(scene.takes(400));
+    await calmlyDuring(scene, 60, (at) => scene.call(0, { timeoutMs: isCancelled(scene, at) ? 100 : 5000 }));
+    expect(scene.overview().problems).toMatchObject([{ level: "notice", code: "calls_cancelled" }]);
+    expectEverywhere(scene, /100 % succeeded. Callers cancelled \d+ other calls/);
+  });
+
+  it("clients that scale to zero, even if they serve a name", async () => {
+    const renderer = { from: "shop", to: "partner", name: "renderer", nodes: ["partner*"] };
+    await using scene = await startScene({ routes: [renderer, ...routesOf(1, { from: "partner" })] });
+    scene.edit = changed("partner", () => ({ clients: true, port: 9100 }));
+    await scene.clusters.node("partner1").close();
+    await calmlyDuring(scene, 10, () => undefined);
+  });
+
+  it("a rolling deployment", async () => {
+    await using scene = await startScene();
+    for (const node of [0, 1, 2]) {
+      await calmlyDuring(scene, 3, () => scene.call(0));
+      await scene.restart(node);
+    }
+    await calmlyDuring(scene, 3, () => scene.call(0));
+  });
+
+  it("a single stall of the bridge", async () => {
+    await using scene = await startScene();
+    scene.clock.stall(8000);
+    await calmlyDuring(scene, 2, () => scene.call(0));
+  });
+});
+
+describe("a problem is not listed as ended", LONG, () => {
+  it("if its calls have merely stopped", async () => {
+    await using scene = await startScene();
+    await scene.during(2);
+    scene.work.fill(raises);
+    await scene.during(5, () => scene.call(0));
+    for (let i = 0; i < 58; i++) await scene.pass(5000);
+    scene.expectShown("outage", /api:f0\/0/);
+
+    for (let i = 0; i < 4; i++) await scene.pass(5000);
+    expect(scene.overview()).toMatchObject({ problems: [], ended: [] });
+  });
+
+  it("if the bridge has started with it", async () => {
+    await using scene = await startScene();
+    scene.edit = changed("shop", () => ({ connected: [] }));
+    await scene.during(20);
+    scene.expectShown("warning", /no node of shop/);
+
+    scene.edit = (bridge) => bridge;
+    await scene.during(6);
+    expect(scene.overview()).toMatchObject({ problems: [], ended: [] });
+  });
+
+  it("beyond the latest twenty", async () => {
+    await using scene = await startScene();
+    await scene.during(2);
+    const leftOut = Array.from({ length: 15 }, (_, at) => ({ to: "billing", node: `billing${at}@h` }));
+    for (const from of ["shop", "partner"]) {
+      const pool = { clusters: [], leftOut: leftOut.map((one) => ({ ...one, from })) };
+      scene.edit = (bridge) => ({ ...bridge, pool });
+      await scene.during(5);
+    }
+    scene.edit = (bridge) => bridge;
+    await scene.during(5);
+    expect(scene.status().recent.ended).toHaveLength(20);
+  });
+});

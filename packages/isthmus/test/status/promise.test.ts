@@ -1,0 +1,337 @@
+// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail, are
+// denied or have become slow, each view shows a warning or an outage within 30 seconds. Where the bridge knows the
+// cause, the first screen names it. test/console/first-screen.nightly.test.ts has real nodes and a browser.
+import { raise } from "@isthmus/core";
+import { parseTerm } from "@isthmus/etf";
+import { describe, expect, it } from "vitest";
+import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { changed, FUNCTIONS, PUB_SUB, type Scene, startScene, unreachable } from "./scene.ts";
+
+const LONG = { tags: ["long"] };
+const COUPON = "#{'__struct__' => 'Elixir.Shop.Coupon'}";
+const notFound = () =>
+  raise("error", parseTerm("#{'__struct__' => 'Elixir.Api.NotFound', '__exception__' => true}"));
+const closeBilling = async ({ clusters, pass }: Scene) => {
+  for (const at of [0, 1, 2]) await clusters.node(`billing${at}`).close();
+  await pass(0);
+};
+
+/** Starts a bridge whose function `api:f0/0` has answered at once for a while. */
+async function startHealthy(options = {}): Promise<Scene> {
+  const scene = await startScene(options);
+  await scene.during(10, () => scene.call(0));
+  scene.expectCalm();
+  return scene;
+}
+
+async function startBroadcasting(entry = PUB_SUB, options = {}): Promise<Scene> {
+  const scene = await startScene({ groups: [entry], ...options });
+  for (const node of ["shop1", "billing0", "billing1"]) scene.runPubSub(node);
+  await scene.during(1);
+  await scene.during(10, () => scene.broadcast());
+  scene.expectCalm();
+  return scene;
+}
+
+it("a function that has become slow is a warning with its nodes, and then an ended problem", async () => {
+  await using scene = await startHealthy();
+  scene.work.fill(scene.takes(4000));
+  await scene.during(10, () => scene.call(0));
+  scene.expectShown("warning", /slow.{0,20}api:f0\/0/, /took 4.0 s/);
+  expect(scene.overview().problems[0].where).toContain("billing1@billing");
+
+  scene.work.fill(() => OK);
+  await scene.during(30, () => scene.call(0));
+  scene.expectCalm();
+  expect(scene.overview().ended).toMatchObject([{ level: "notice", title: "slow: api:f0/0" }]);
+  expect(scene.screens().status).toMatch(/ended slow: api:f0\/0 \(from [\d:]+ to [\d:]+\)/);
+});
+
+describe("calls", LONG, () => {
+  it.each([
+    ["one node takes 3 s", "warning", (scene) => scene.work.fill(scene.takes(3000), 1, 2), /took 3.0 s/],
+    ["all raise", "outage", (scene) => scene.work.fill(raises), /error failed/],
+    ["all time out", "outage", (scene) => scene.work.fill(hangs), /stopped waiting/],
+  ] as const)("show when %s", async (_, level, cause, named) => {
+    await using scene = await startHealthy();
+    cause(scene);
+    await scene.during(25, () => scene.call(0));
+    scene.expectShown(level, /api:f0\/0/, named);
+  });
+
+  it.each([
+    ["all", hangs],
+    ["half", (at: number) => (at % 2 ? hangs() : OK)],
+  ])("show when %s of them hang, although their callers wait for minutes", async (_, work) => {
+    await using scene = await startHealthy();
+    let calls = 0;
+    scene.work.fill(() => work(calls++));
+    await scene.during(28, () => scene.call(0, { timeoutMs: 600_000 }));
+    scene.expectShown("warning", /api:f0\/0 has become slow, or hangs/, /waiting on billing/);
+  });
+
+  it("show when a server hangs whose callers never give up", async () => {
+    await using scene = await startScene({
+      routes: [{ from: "shop", to: "billing", name: "orders", nodes: ["billing0@billing"] }],
+    });
+    let answer: () => unknown = () => OK;
+    scene.clusters.node("billing0").serve("orders", { call: () => answer() });
+    const orders = { name: "orders", node: scene.clusters.bridgeNode };
+    const call = () =>
+      scene.clusters
+        .node("shop1")
+        .call(orders, 1, { timeoutMs: 1e9 })
+        .catch(() => undefined);
+    await scene.during(10, call);
+    answer = hangs;
+    await scene.during(28, call);
+    scene.expectShown("warning", /orders has become slow, or hangs/, /waiting on billing0@billing/);
+  });
+
+  it("name the slow function first, although others have each had a slow call", async () => {
+    await using scene = await startScene({ routes: routesOf(5, { position: 0 }) });
+    await scene.during(10, () => Promise.all([0, 1, 2, 3, 4].map((i) => scene.call(i))));
+    scene.work.fill(scene.takes(2000));
+    await scene.during(10, (at) => scene.call(Math.min(at, 4)));
+    scene.work.fill((i) => (i === 4 ? scene.takes(2000)() : OK));
+    await scene.during(20, (at) => Promise.all([scene.call(at % 4), scene.call(4)]));
+    scene.expectShown("warning", /slow.{0,20}api:f4\/0 and 4 more/);
+  });
+
+  it("stay a warning while they are slow for longer than they were fast", async () => {
+    await using scene = await startHealthy();
+    scene.work.fill(scene.takes(1500));
+    for (let round = 0; round < 40; round++) {
+      void scene.call(0);
+      for (const ms of [0, 1500, 4000, 4500]) await scene.pass(ms);
+    }
+    scene.expectShown("warning", /slow.{0,20}api:f0\/0/);
+  });
+
+  it("show when a function becomes slow whose first call was slow too", async () => {
+    await using scene = await startScene();
+    scene.work.fill(scene.takes(2000));
+    await scene.during(3, (at) => at === 0 && scene.call(0));
+    scene.work.fill(() => OK);
+    await scene.during(15, () => scene.call(0));
+    scene.work.fill(scene.takes(2000));
+    await scene.during(10, () => scene.call(0));
+    scene.expectShown("warning", /slow.{0,20}api:f0\/0/);
+  });
+
+  it("blame a bridge that lacks CPU time, and not their nodes", async () => {
+    await using scene = await startHealthy();
+    scene.work.fill(hangs);
+    for (let stalls = 0; stalls < 12; stalls++) {
+      void scene.call(0);
+      await scene.pass(0);
+      scene.clock.stall(1000);
+    }
+    await scene.pass(0);
+    scene.expectShown("outage", /bridge lacks CPU time/);
+    expect(Object.values(scene.screens()).join()).not.toMatch(/ on billing\d/);
+  });
+
+  it.each([
+    ["by its exact name", "Api.NotFound", "warning"],
+    ["by a pattern", "Api.*", "outage"],
+  ] as const)("that raise an exception which is listed %s", async (_, listed, level) => {
+    await using scene = await startHealthy({ routes: routesOf(1, { structs: [listed] }) });
+    scene.work.fill(notFound);
+    await scene.during(5, () => scene.call(0));
+    scene.expectShown(level, /api:f0\/0/, /Api.NotFound/);
+  });
+
+  it("are an outage if every caller gives up before a quick function returns", async () => {
+    await using scene = await startHealthy();
+    scene.work.fill(scene.takes(500));
+    await scene.during(10, () => scene.call(0, { timeoutMs: 200 }));
+    scene.expectShown("outage", /api:f0\/0/, /stopped waiting/);
+  });
+
+  it("are an outage if the functions that callers give up on then fail or hang", async () => {
+    await using scene = await startHealthy();
+    scene.work.fill(hangs, 0, 1).fill(() => scene.takes(500)().then(raises), 1, 2);
+    await scene.during(10, () => scene.call(0, { timeoutMs: 200 }));
+    scene.expectShown("outage", /api:f0\/0/, /stopped waiting/);
+  });
+});
+
+describe("broadcasts", LONG, () => {
+  it.each([
+    ["an unlisted struct", {}, COUPON, /Shop.Coupon/],
+    ["max_bytes", { maxBytes: 200 }, `<<"${"x".repeat(300)}">>`, /max_bytes/],
+    ["a payload that is a request", {}, "{'$gen_cast', 1}", /operations: cast/],
+  ])("that are denied for %s are a warning, until they cross again", async (_, keys, payload, named) => {
+    await using scene = await startBroadcasting({ ...PUB_SUB, ...keys });
+    await scene.during(5, () => scene.broadcast(payload));
+    scene.expectShown("warning", /broadcast of Shop.PubSub/, named);
+    expect(scene.screens().top).toContain("shop -> billing Shop.PubSub");
+
+    await scene.during(25, () => scene.broadcast());
+    scene.expectCalm();
+  });
+
+  it("may be lost through pool_size", async () => {
+    await using scene = await startBroadcasting();
+    const lossy = (entry) => ({
+      ...entry,
+      broadcasts: { ...entry.broadcasts, poolSizes: { from: 4, to: 1 } },
+    });
+    scene.edit = (bridge) => ({ ...bridge, groups: bridge.groups.map(lossy) });
+    scene.expectShown("warning", /pool_size of Shop.PubSub/, /broadcast_pool_size: 1 in shop/);
+  });
+
+  it("to a renamed topic show as silence, beside the count of filtered ones", async () => {
+    await using scene = await startBroadcasting();
+    await scene.during(30, () => scene.broadcast("hello", "order:1"));
+    scene.expectCalm();
+    for (const text of Object.values(scene.screens()))
+      expect(text).toMatch(/Shop.PubSub .* has been silent since [\d:]+\. Its topics have filtered out 60 /);
+  });
+
+  it("show when a limit leaves members of a group out", async () => {
+    await using scene = await startScene({ groups: [{ ...PUB_SUB, maxMembers: 1 }] });
+    for (const node of ["shop1", "billing0", "billing1"]) scene.runPubSub(node);
+    await scene.during(6);
+    scene.expectShown("warning", /limit leaves members of Shop.PubSub out/);
+
+    await scene.clusters.node("billing1").close();
+    await scene.during(1);
+    scene.expectCalm();
+  });
+});
+
+describe("a cluster that cannot be reached", LONG, () => {
+  const SILENT = changed("shop", ({ connected }) => ({
+    connected: connected.map((one) => ({ ...one, silent: true })),
+  }));
+
+  it.each([
+    ["are silent", "outage", SILENT, /nodes of shop do not answer/],
+    ["time out", "outage", unreachable("shop", { error: "NO_CONNECTION" }), /to shop time out/],
+    ["refuse the cookie", "outage", unreachable("shop", { error: "HANDSHAKE_COOKIE_REJECTED" }), /cookie/],
+    [
+      "have expired certificates",
+      "outage",
+      unreachable("shop", { error: "TLS_CERT_EXPIRED" }),
+      /CERT_EXPIRED/,
+    ],
+    ["have stopped", "warning", unreachable("shop", { error: "NODE_NOT_REGISTERED" }), /shop have stopped/],
+    [
+      "have stopped with their epmd",
+      "warning",
+      unreachable("shop", { error: "EPMD_UNREACHABLE", systemError: "ECONNREFUSED" }),
+      /shop have stopped/,
+    ],
+  ] as const)("shows if the calling nodes %s", async (_, level, edit, named) => {
+    await using scene = await startScene();
+    scene.edit = edit;
+    scene.expectShown(level, named, /shop cannot call api:f0/);
+  });
+
+  it("is one entry that leads with the reason, and lists all that depends on it", async () => {
+    const routes = [...FUNCTIONS, { ...FUNCTIONS[0], from: "partner", position: 1 }];
+    await using scene = await startBroadcasting(PUB_SUB, { routes });
+    await closeBilling(scene);
+    scene.edit = unreachable("billing", {
+      error: "HANDSHAKE_COOKIE_REJECTED",
+      reason: "The cookies differ.",
+    });
+    await scene.during(6, () => scene.call(0));
+
+    scene.expectShown(
+      "outage",
+      /billing refuse the bridge's cookie/,
+      /shop cannot call api:f0\/0 and 2 more/,
+    );
+    expect(scene.overview().problems).toMatchObject([
+      {
+        affected: [
+          "shop cannot call api:f0/0 and 2 more in billing.",
+          "partner cannot call api:f0/0 in billing.",
+          "No message to Shop.PubSub crosses from shop to billing.",
+          "12 calls from shop to billing failed.",
+        ],
+      },
+    ]);
+  });
+
+  it("has ended once its nodes are back, even before anybody has called again", async () => {
+    await using scene = await startHealthy();
+    await closeBilling(scene);
+    await scene.during(10, () => scene.call(0));
+    for (const at of [0, 1, 2]) await scene.restart(at);
+    await scene.during(11);
+    scene.expectCalm();
+    expect(scene.status().problems).toEqual([]);
+    expect(scene.overview().ended.map(({ code }) => code)).toContain("cluster_unreachable");
+
+    await scene.pass(300_000);
+    expect(scene.overview().ended).toEqual([]);
+  });
+
+  it("is only a warning if it is a standby", async () => {
+    const standby = { ...FUNCTIONS[0], to: "partner", nodes: ["partner*"], position: 1, priority: 1 };
+    await using scene = await startHealthy({ routes: [...FUNCTIONS, standby] });
+    await scene.clusters.node("partner1").close();
+    await scene.during(1);
+    scene.expectShown("warning", /no node of partner/, /Another route or bridge takes/);
+    expect(scene.overview().problems).toMatchObject([{ code: "standby_unreachable" }]);
+  });
+
+  it("is only a warning for a held bridge", async () => {
+    await using scene = await startHealthy();
+    await closeBilling(scene);
+    const clusters = [
+      { cluster: "shop", others: ["b@h"], holds: ["cannot serve api:f0/0 to shop, although b@h can"] },
+    ];
+    scene.edit = (bridge) => ({ ...bridge, pool: { name: "default", size: 2, held: true, clusters } });
+    expect(scene.overview().problems.map(({ level }) => level)).toEqual(["warning", "warning"]);
+    for (const text of Object.values(scene.screens())) expect(text).toMatch(/is held.*although b@h can/);
+  });
+});
+
+describe("a condition", LONG, () => {
+  const REFUSED = [{ peer: "web@h", address: "10.0.0.7", count: 5 }];
+  const TRUNK = { peer: "south", link: "shop billing", state: "suspended" };
+  const MIRROR = { from: "shop", node: "billing2@billing", error: "MIRROR_LIMIT" };
+
+  it.each([
+    [
+      "a wrong cookie",
+      changed("shop", () => ({ wrongCookies: REFUSED })),
+      /wrong cookie.*web@h from 10.0.0.7/,
+    ],
+    [
+      "a client that reads too slowly",
+      changed("shop", ({ connected }) => ({ connected: [{ ...connected[0], behind: true }] })),
+      /lose events.*shop1@shop/,
+    ],
+    [
+      "a dead name server",
+      changed("shop", () => ({ topologies: [{ topology: "dns", nodes: [], discoveryError: "DNS_FAILED" }] })),
+      /cannot discover.*DNS_FAILED/,
+    ],
+    ["a suspended trunk", (bridge) => ({ ...bridge, sites: [TRUNK] }), /trunk to south .* is suspended/],
+    [
+      "a node without its mirror",
+      (bridge) => ({ ...bridge, unmirrored: [MIRROR] }),
+      /no mirror \(MIRROR_LIMIT/,
+    ],
+  ])("is a warning: %s", async (_, edit, named) => {
+    await using scene = await startScene();
+    await scene.during(5);
+    scene.edit = edit;
+    scene.expectShown("warning", named);
+  });
+
+  it("of merged clusters comes before every outage", async () => {
+    await using scene = await startHealthy();
+    await closeBilling(scene);
+    const direct = { cluster: "shop", node: "shop1@shop", to: "partner", peer: "partner1@partner" };
+    scene.edit = (bridge) => ({ ...bridge, directConnections: [direct] });
+    scene.expectShown("outage", /partner and shop have merged.*no node of billing/);
+    expect(scene.screens()["status of a pool"]).not.toContain("The boundary is strict");
+  });
+});
