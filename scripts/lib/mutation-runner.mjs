@@ -30,12 +30,14 @@ class WarmRunner {
   static inject = ["options"];
   #source;
   #tests;
+  #hasState;
   #imports = 0;
   #folder = "bundle";
 
   constructor({ warm }) {
     this.#source = warm.source;
     this.#tests = warm.tests;
+    this.#hasState = warm.hasState;
   }
 
   capabilities() {
@@ -80,7 +82,7 @@ class WarmRunner {
 
   async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }) {
     // Some mutants are in code that runs when the module is loaded. Node.js loads a copy of the bundle afresh.
-    if (reloadEnvironment) {
+    if (reloadEnvironment || this.#hasState) {
       this.#folder = `bundle-${activeMutant.id}`;
       cpSync("bundle", this.#folder, { recursive: true });
     }

@@ -127,6 +127,8 @@ function createWindow(): Window {
   const MAX_KEYS = 128;
   const SLOTS = 512;
   const MAX_USED_SLOTS = 384;
+  /** The numbers of maps must not overflow, and clearing `LAST_MAPS` for each window would slow down small terms. */
+  const RENUMBER_AFTER_MAPS = 2 ** 16;
 
   const INPUT = Buffer.alloc(WINDOW_BYTES + PADDING_BYTES);
   const WORDS = new DataView(INPUT.buffer, INPUT.byteOffset, INPUT.length);
@@ -150,8 +152,7 @@ function createWindow(): Window {
     CACHED.fill(0);
     usedSlots = 0;
 
-    // The numbers of maps must stay small integers.
-    if (lastMap >= 2 ** 29) {
+    if (lastMap >= RENUMBER_AFTER_MAPS) {
       LAST_MAPS.fill(0);
       lastMap = 0;
     }

@@ -101,7 +101,7 @@ it.each([{ quickPass: false }, { atomCache: false }])("is not tried with %j", (t
 
 it("confirms the rows of a large term, except for those at the edge of a window or a step", () => {
   for (const units of [0, 16_384]) {
-    const { size, confirmed, wasted } = copy(list(times(20_000, ROW)), { units });
+    const { size, confirmed, wasted } = copy(list(times(5000, ROW)), { units });
     expect(confirmed / size).toBeGreaterThan(0.99);
     expect(wasted / size).toBeLessThan(0.01);
   }
@@ -131,6 +131,14 @@ it("reads no byte twice in vain", () => {
 it("gives up at too many distinct keys, and has room again in the next copy", () => {
   const term = list([0, 1, 2, 3, 4].map((i) => stringKeys(128, 128 * i)));
   for (let i = 0; i < 2; i++) expect(copy(term).confirmed).toBe(3 * hex(stringKeys(128)).length);
+});
+
+it.each([
+  ["a written atom as a key", map(["770163 6a", "770164 6a"])],
+  ["a cached atom", holding("5201")],
+])("gives up at %s if no slot is left", (_, last) => {
+  const full = [0, 1, 2].map((i) => stringKeys(128, 128 * i));
+  expect(copy(list([...full, last])).confirmed).toBe(3 * hex(stringKeys(128)).length);
 });
 
 it("keeps the value of inner for a long list", () => {
