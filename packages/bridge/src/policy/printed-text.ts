@@ -9,6 +9,7 @@ import { CanonicalTerm, type Edit, TAG } from "./canonical-term.ts";
 
 const [EXCEPTION, MESSAGE] = [atom("__exception__"), atom("message")];
 const [DETAILS, JS_ERROR] = [atom("$error"), atom("js_error")];
+const NIL = atom("nil");
 const EMPTY_BINARY = Uint8Array.of(TAG.BINARY, 0, 0, 0, 0);
 const BINARY_HEADER_BYTES = EMPTY_BINARY.length;
 
@@ -84,8 +85,8 @@ function workerErrorEdits(out: TermWriter): Edit[] {
   term.goTo(reason);
   skipWhole(3);
   if (term.tag === TAG.BINARY) edits.push(takeText());
-  else if (term.isContainer) {
-    // The stack is interpolated, which would print a list or a struct as text too.
+  else if (!term.is(NIL)) {
+    // The stack is interpolated, which prints a list or a struct as text too, and raises for a pid.
     const start = term.mark;
     skipWhole();
     edits.push({ start, end: term.mark, bytes: EMPTY_BINARY });

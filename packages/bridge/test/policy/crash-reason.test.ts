@@ -28,7 +28,7 @@ function written(term: Term): Buffer {
 
 function cleaned(term: Term): Buffer {
   const copy = copied(term);
-  keepKindOfCrash(copy);
+  keepKindOfCrash(copy, false);
   return copy.out.take();
 }
 

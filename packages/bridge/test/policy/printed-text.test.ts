@@ -5,7 +5,7 @@ import { atom, decode, encode, type Term } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { RandomBytes } from "../../../../test/support/random-bytes.ts";
 import { compileUntrusted } from "../../src/plan/untrusted-clusters.ts";
-import { buildFailure, judgeAnswer } from "../../src/policy/answers.ts";
+import { buildFailure, judgeAnswer, keepKindOfCrash } from "../../src/policy/answers.ts";
 import { ANY_TARGET, CopiedTerm } from "../../src/router/copied-term.ts";
 import { copied, termOf } from "./written-terms.ts";
 
@@ -70,10 +70,20 @@ it.each<[string, object?]>([
 it("a worker's stack that is no binary is left out", () => {
   const error = (stack: string) =>
     termOf(`{'$error', error, nil, nil, ${stack}, false}`, { text: RAW, raw: RAW });
-  for (const stack of ["[raw]", "[10]", GONE])
+  for (const stack of ["[raw]", "[10]", "ref", GONE])
     expect(encode(cross(error(stack), { ...RETURNS_EXCEPTIONS, callee: "server" }))).toEqual(
       encode(error("<<>>")),
     );
+});
+
+it.each([1, 256, -1, 2 ** 40])("an exit with a stack trace whose arity is %d counts as a crash", (arity) => {
+  const reason = `{ok, [{ok, ok, ${arity}, [{file, raw}]}]}`;
+  const ofServer = copied(termOf(reason, { raw: RAW }));
+  keepKindOfCrash(ofServer, true);
+  expect(ofServer.out.take()).toEqual(copied(termOf("{ok, []}")).out.take());
+
+  const ofFunction = termOf(`{ref, exit, ${reason}}`, { raw: RAW });
+  expect(encode(cross(ofFunction))).toEqual(encode(termOf("{ref, exit, {ok, []}}")));
 });
 
 it("a cluster that is not untrusted keeps its lines", () => {
