@@ -4,6 +4,7 @@
 // the share of failures from that moment until now. So no fixed period has to suit every function: a busy function's
 // outage shows within a second, and a quiet function has five minutes to collect its five failures.
 
+import { groupBy } from "../plan/group-by.ts";
 import { type Occurrence, RECENT_MS, Tally } from "./tally.ts";
 
 /** The failures of a few seconds, which expire together. */
@@ -167,10 +168,15 @@ export class RecentFailures {
     return slice;
   }
 
-  /** Moves the rarest cause to the others. In a tie, a node that makes up names displaces its own. */
+  /**
+   * Moves the rarest cause of the most common kind to the others, so that made-up denials do not displace a failure.
+   * In a tie, a node that makes up names displaces its own.
+   */
   #makeRoom(node: string | undefined): void {
     const weight = ({ count, last }: Tally): number => (last.node === node ? count - 0.5 : count);
-    const rarest = this.#tallies.reduce((a, b) => (weight(b) < weight(a) ? b : a));
+    const kinds = [...groupBy(this.#tallies, ({ last }) => [last.kind]).values()];
+    const mostCommon = kinds.reduce((a, b) => (b.length > a.length ? b : a));
+    const rarest = mostCommon.reduce((a, b) => (weight(b) < weight(a) ? b : a));
 
     // A denied call is counted by its request, and not again by its monitor.
     if (rarest.last.operation !== "monitor") this.#addToOthers(rarest);

@@ -87,6 +87,14 @@ it("names the one reason for which a thousand functions are denied", () => {
   expect(causes().map(({ reason, outages }) => [reason, outages.length])).toEqual([[ORDINARY, 1000]]);
 });
 
+it("keeps a function's rare failure beside denials that are each more frequent", () => {
+  const { shop, deny, fail, causes } = start(1);
+  fail(shop[0], "error badarg");
+  for (let i = 0; i < 300; i++) deny(shop[0], `reason ${Math.floor(i / 3)}`);
+
+  expect(causes()).toContainEqual(expect.objectContaining({ reason: "error badarg", count: 1 }));
+});
+
 it("charges the reasons of failures to the serving cluster, whichever cluster calls", () => {
   const { partner, shop, fail, causes } = start(150);
   for (let i = 0; i < 1500; i++) fail(partner[i % 150], `error made_up_${i}`);

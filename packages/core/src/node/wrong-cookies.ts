@@ -29,7 +29,11 @@ export class WrongCookies {
     const count = (this.list().find((one) => one.peer === peer)?.count ?? 0) + 1;
     this.#peers.delete(peer);
     this.#peers.set(peer, { peer, address, count, at: this.#clock.now() });
-    if (this.#peers.size > MAX_PEERS) this.#peers.delete(this.#peers.keys().next().value!);
+    if (this.#peers.size <= MAX_PEERS) return;
+
+    // An address that makes up names displaces its own.
+    const others = [...this.#peers.values()].slice(0, -1);
+    this.#peers.delete((others.find((one) => one.address === address) ?? others[0]!).peer);
   }
 
   connected(name: string): void {

@@ -22,3 +22,10 @@ it("keeps few and short names, and forgets a peer that has given up", () => {
   clock.advance(15 * 60_000);
   expect(refused.list()).toEqual([]);
 });
+
+it("keeps a peer while another address makes up names", () => {
+  const refused = new WrongCookies(new FakeClock());
+  refused.refused("shop@10.0.0.1", "10.0.0.1");
+  for (let i = 0; i < 100; i++) refused.refused(`made_up${i}@h`, "10.0.0.9");
+  expect(refused.list().at(-1)).toMatchObject({ peer: "shop@10.0.0.1" });
+});
