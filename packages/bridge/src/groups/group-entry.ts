@@ -84,6 +84,10 @@ export class GroupEntry {
     this.leaveOut(1, isIsthmusError(error) ? { code: error.code, reason: error.message } : {});
   }
 
+  get leftOut(): number {
+    return this.#leftOut;
+  }
+
   status(): Omit<GroupStatus, "withoutScope"> {
     const { from, to, scope = "pg", groups, mode = "members" } = this.options;
     const { groups: shared, members } = this;
