@@ -22,6 +22,8 @@ const MISTAKES = [
   [{ policy_mode: "log" }, "policy_mode is not an option. Write policyMode instead."],
   [{ limits: { max_message_bytes: 9 } }, "Write maxMessageBytes instead."],
   [route({ max_bytes: 100 }), "max_bytes is not an option. Write maxBytes instead."],
+  [route({ maxBytes: 1000, max_bytes: 100 }), "Write maxBytes instead."],
+  [route({ ejectFailing: "true" }), "ejectFailing must be one of: true, false."],
   [route({ maxBytes: "1 MB" }), "maxBytes must be a number."],
   [route({ maxBytes: Number.NaN }), "maxBytes must be a number."],
   [route({ rate: 10 }), "rate must be an object with perSecond."],
@@ -61,6 +63,10 @@ describe("options with a mistake", () => {
     [
       { trunk: { site: "a", sites: { b: { secret: "s", certificates: true } } } },
       "Write certificate instead.",
+    ],
+    [
+      { trunk: { site: "a", sites: { b: { secret: "s", limits: { window_bytes: 9 } } } } },
+      "Write windowBytes instead.",
     ],
   ])("are found by checkOptions: %j", (mistake, message) => {
     expect(problemsOf(mistake, "error")).toEqual([expect.stringContaining(message)]);

@@ -102,8 +102,8 @@ function checkObject(
     const camelCase = key.replace(/[_-]([a-z])/g, (_, letter: string) => letter.toUpperCase());
     const guess = nearest(camelCase, Object.keys(keys));
     const matters = (meant: string): boolean =>
-      meant === camelCase || [...restricting, ...required].includes(meant);
-    if (guess !== undefined && isMissing(guess) && matters(guess)) {
+      meant === camelCase || (isMissing(meant) && [...restricting, ...required].includes(meant));
+    if (guess !== undefined && matters(guess)) {
       misspelt.add(guess);
       report.error([...path, key], `is not an option. Write ${guess} instead.`);
     } else

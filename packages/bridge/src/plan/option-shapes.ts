@@ -24,6 +24,8 @@ type Keys<Options> = Record<keyof Options, OptionShape>;
 type Entry<Options> = Keys<Options & { position: number }>;
 
 const STRINGS: OptionShape = { listOf: "string" };
+/** For an option that only `true` turns on. Another truthy value would be overlooked. */
+const BOOLEAN: OptionShape = { oneOf: [true, false] };
 const ADDRESS: ObjectShape = { keys: { host: "string", port: "number" }, restricting: ["host"] };
 const MODE: OptionShape = { oneOf: ["enforce", "log"], fallback: "enforce" };
 const BALANCE: OptionShape = { oneOf: ["first_up", "round_robin", "least_busy"] };
@@ -53,7 +55,7 @@ const CLUSTER: ObjectShape = {
   keys: {
     node: "string",
     cookie: "any",
-    clients: "flag",
+    clients: BOOLEAN,
     listen: ADDRESS,
     epmd: ADDRESS,
     embeddedEpmd: "any",
@@ -84,7 +86,7 @@ const ROUTE: ObjectShape = {
     function: "string",
     nodes: STRINGS,
     balance: BALANCE,
-    ejectFailing: "flag",
+    ejectFailing: BOOLEAN,
     ready: "string",
     priority: "number",
     weight: "number",
@@ -121,7 +123,7 @@ const GROUP: ObjectShape = {
     groups: STRINGS,
     mode: { oneOf: ["members", "fan_out"], fallback: "members" },
     named: "flag",
-    presence: "flag",
+    presence: BOOLEAN,
     topics: STRINGS,
     exceptTopics: STRINGS,
     dispatchers: STRINGS,
@@ -143,7 +145,7 @@ const PAIR: ObjectShape = {
   keys: {
     clusters: STRINGS,
     trust: { oneOf: ["full"] },
-    visible: "flag",
+    visible: BOOLEAN,
     position: "any",
   } satisfies Entry<PairOptions>,
   required: ["clusters"],
@@ -192,13 +194,21 @@ const LIMITS = {
   maxBroadcastBytes: "number",
 } as const satisfies Keys<BridgeLimits>;
 
+const SITE_LIMITS = {
+  windowBytes: "number",
+  keepAliveMs: "number",
+  silenceMs: "number",
+  graceMs: "number",
+  handshakeMs: "number",
+} as const satisfies Keys<NonNullable<SiteOptions["limits"]>>;
+
 const SITE: ObjectShape = {
   keys: {
     secret: "any",
     certificate: "flag",
     open: { listOf: "function" },
     backoff: "any",
-    limits: "any",
+    limits: { keys: SITE_LIMITS, restricting: Object.keys(SITE_LIMITS) },
   } satisfies Keys<SiteOptions>,
   restricting: ["secret", "certificate", "limits"],
 };
