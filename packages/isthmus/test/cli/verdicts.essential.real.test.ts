@@ -89,6 +89,15 @@ describe("check --connect", () => {
     await expectFailure(["check", "--connect", bridgeFile(await gossipOf())], "No node sent a heartbeat");
   });
 
+  it("fails if its only topology finds no node, and only warns beside another", async () => {
+    const local = { strategy: "epmd", config: { hosts: [] } };
+    await expectFailure(["check", "--connect", bridgeFile(local)], "It has found no node");
+
+    const { status, text } = await run("check", "--connect", bridgeFile({ ...local, hosts: NODES }));
+    expect(text).toContain("warning: shop: topology discovery has found no node");
+    expect(status).toBe(0);
+  });
+
   it("accepts a cluster of clients in which it hears nobody", LONG, async () => {
     expect(await run("check", "--connect", bridgeFile(await gossipOf(), { clients: true }))).toMatchObject({
       status: 0,
