@@ -23,10 +23,11 @@ export function isUnreachable({ clients, port, connected }: ClusterStatus): bool
   return !(clients && port !== undefined) && connected.every(({ silent }) => silent);
 }
 
-/** Whether a cluster calls nobody, and a route that is at least as good serves each route that leads to it. */
+/** Whether a cluster only serves routes, and for each of them a route that is at least as good serves elsewhere. */
 export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean {
   const own = bridge.targets.filter(({ to }) => to === id);
-  if (own.length === 0 || bridge.targets.some(({ from }) => from === id)) return false;
+  const isShared = [...bridge.groups, ...bridge.mirrors].some(({ from, to }) => from === id || to === id);
+  if (own.length === 0 || isShared || bridge.targets.some(({ from }) => from === id)) return false;
   const others = groupBy(servedRoutes(bridge), ({ from, to, name }) =>
     to === id ? [] : [`${from} ${name}`],
   );
