@@ -40,7 +40,12 @@ describe("the watched CA", () => {
     ["is the renewed one, if it has kept its key", `${OWN}, ca: renewed.pem`, "ca", 500],
     ["is the trusted root, although an older one has signed it too", `${CROSS}, ca: all.pem`, "ca", 100],
     ["is the older root, if only that is trusted", `${CROSS}, ca: [successor.pem, retired.pem]`, "ca[1]", 5],
-    ["is the intermediate, if it expires before its root", `${OWN}, ca: [successor.pem, intermediate.pem]`, "ca[1]", 50],
+    [
+      "is the intermediate, if it expires before its root",
+      `${OWN}, ca: [successor.pem, intermediate.pem]`,
+      "ca[1]",
+      50,
+    ],
     [
       "expires last, if none has signed our certificate",
       `${OWN}, ca: [successor.pem, retired.pem]`,

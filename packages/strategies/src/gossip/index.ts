@@ -58,7 +58,7 @@ const OPTIONS = {
   ),
   multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
   announce: about(
-    "Set to `false` to listen for other nodes without announcing this node. That is the default for a bridge that nodes cannot dial.",
+    "Set to `false` to listen for other nodes without announcing this node. In a bridge's file, that is the default if nodes cannot dial the bridge.",
     v.optional(flag, true),
   ),
   heartbeatInterval: about(
