@@ -1,8 +1,8 @@
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 
 /**
- * Returns a copy of a failed request's error whose stack trace shows the caller. The original was created in a
- * socket's or a timer's callback. Call this in a public method right after an `await`, because the runtime
+ * Returns a copy of a failed request's error whose stack trace shows the caller. The original was created in
+ * a socket's or a timer's callback. Call this in a public method right after an `await`, because the runtime
  * then adds the functions that are waiting. A successful request pays nothing for that.
  * @param signal the request's signal, whose reason belongs to the caller and is returned as it is
  */

@@ -1,6 +1,9 @@
 import { IsthmusError } from "./errors.ts";
 
-/** Write `import("name").catch(rethrow)`. A bundler then includes the package if it is installed, but does not need it. */
+/**
+ * Write `import("name").catch(rethrow)`. A bundler then includes the package if it is installed, but does not
+ * need it.
+ */
 export function rethrow(error: unknown): never {
   throw error;
 }

@@ -56,7 +56,7 @@ export function discardAllIn(value: unknown): void {
   }
 }
 
-/** A stream of Node.js can fail after we have let go of it, which without a listener would end the program. */
+/** A Node.js stream can fail after we have let go of it, which without a listener would end the program. */
 function ignoreLateErrors(values: object): void {
   (values as { on?(event: "error", listener: () => void): unknown }).on?.("error", () => undefined);
 }
