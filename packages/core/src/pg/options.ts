@@ -33,7 +33,7 @@ export interface PgOptions {
   /**
    * How often to look for the scope again on nodes that have not answered, in milliseconds (at least 10). We
    * have to poll because a BEAM does not notify hidden nodes when it starts a scope.
-   * @default 1000
+   * @default 1000, but 100 during the first minute of a visible node
    */
   readonly discoverIntervalMs?: number;
   /**
@@ -60,6 +60,7 @@ export function completeOptions(options: PgOptions) {
     maxNameBytes: atLeast(0, "maxNameBytesPerNode", options.maxNameBytesPerNode ?? 32 * 1024 * 1024),
     keyOf: options.plainNames ? plainKeyOf : keyOf,
     discoverIntervalMs: atLeast(10, "discoverIntervalMs", options.discoverIntervalMs ?? 1000),
+    hurriesForNewNodes: options.discoverIntervalMs === undefined,
     hides: guardedHides(options.hides, logger),
     logger,
     clock,

@@ -9,7 +9,7 @@ import { LEFT, type Network, RIGHT, type TestNode, twoNodes } from "../process/n
 
 /** An in-memory node with the interface that pg needs. `up` reports a new connection. */
 export interface UnitNode extends PgNode {
-  up(node: string): void;
+  up(node: string, hidden?: boolean): void;
 }
 
 /**
@@ -35,8 +35,8 @@ export function pgNode(node: TestNode): UnitNode {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
-    up(name) {
-      for (const listener of listeners) listener({ type: "up", node: name, hidden: true, creation: 1 });
+    up(name, hidden = true) {
+      for (const listener of listeners) listener({ type: "up", node: name, hidden, creation: 1 });
     },
   };
 }
