@@ -33,6 +33,7 @@ async function split(scene: ServiceScene): Promise<Split> {
   for (const node of [shop, billing])
     for (const file of ["test/groups/elixir/pubsub.exs", "test/beam/contexts.exs"])
       await elixir(node, `Code.eval_file("${join(root, file)}")`);
+  await elixir(billing, `Code.eval_file("${join(root, "test/beam/moved-context.exs")}")`);
   await elixir(shop, `${blockWith("defmodule Shop.Invoices")}\nPhoenix.PubSub.start(Shop.PubSub, 1)`);
 
   const bridge = await scene.bridge("a", {
@@ -53,15 +54,17 @@ async function firstBroadcastCrosses({ shop, billing }: Split): Promise<void> {
     billing,
     `${blockWith("children =")}
     {:ok, supervisor} = Supervisor.start_link(children, strategy: :one_for_one)
-    Billing.Invoices.create_invoice(${SCOPE}, %{id: 1})
+    Shop.Invoices.create_invoice(${SCOPE}, %{id: 1})
     Process.unlink(supervisor)`,
   );
 
   await expect
     .poll(() => elixir(shop, "Process.info(Process.whereis(Page), :messages)"))
-    .toBe("{:messages, [created: 1]}");
+    .toMatch(
+      /^\{:messages,\s+\[\s*\{Shop.Invoices,\s+%Shop.Invoices.Invoice\{.*%Shop.Invoices.Line\{cents: 5\}/s,
+    );
   expect(billing.output).not.toContain("Starting although");
-  expect(await elixir(shop, "Isthmus.Pool.await({:module, Billing.Invoices})")).toBe(":ok");
+  expect(await elixir(shop, "Isthmus.Pool.await({:module, Shop.Invoices})")).toBe(":ok");
 }
 
 async function resultsKeepTheirMeaning({ shop }: Split): Promise<void> {
@@ -70,9 +73,14 @@ async function resultsKeepTheirMeaning({ shop }: Split): Promise<void> {
     '{:error, %Ecto.NoResultsError{message: "no such invoice"}}',
   );
 
-  const changeset = await elixir(shop, "Shop.Invoices.change_invoice(nil, nil)");
+  const invalid = 'Shop.Invoices.create_invoice(nil, %{title: ""})';
+  const changeset = await elixir(shop, invalid);
   expect(changeset.match(/on_cast: nil/g)).toHaveLength(2);
   expect(changeset).toContain('prepare: ["#Function<removed>"]');
+
+  // A form passes its changeset to the context again.
+  const form = "Shop.Invoices.change_invoice(nil, Shop.Invoices.change_invoice(nil, nil))";
+  expect(await elixir(shop, `is_function(hd(${form}.prepare))`)).toBe("true");
 }
 
 async function missingModulesAreNamed({ shop, billing, bridge }: Split): Promise<void> {
@@ -90,8 +98,8 @@ async function missesHideNoCrash({ shop, billing }: Split): Promise<void> {
   await elixir(
     shop,
     `for number <- 1..8 do
-      for _ <- 1..30, do: Isthmus.Pool.try_call(Billing.Invoices, :get_invoice!, [nil, 2])
-      Isthmus.Pool.try_call(Billing.Invoices, :create_invoice, [nil, %{bug: number}])
+      for _ <- 1..30, do: Isthmus.Pool.try_call(Shop.Invoices, :get_invoice!, [nil, 2])
+      Isthmus.Pool.try_call(Shop.Invoices, :create_invoice, [nil, %{bug: number}])
     end`,
   );
 
@@ -102,7 +110,7 @@ async function missesHideNoCrash({ shop, billing }: Split): Promise<void> {
 async function outageRaises({ shop, billing }: Split): Promise<void> {
   await billing.kill();
   expect(await elixir(shop, "if Shop.Invoices.get_invoice!(nil, 1), do: :opened")).toMatch(
-    /^\{:error, %Isthmus.Pool.Error\{.*Billing.Invoices.get_invoice!\/2/,
+    /^\{:error, %Isthmus.Pool.Error\{.*Shop.Invoices.get_invoice!\/2/,
   );
 }
 
