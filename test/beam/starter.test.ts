@@ -1,11 +1,17 @@
-// The promise: the test that users copy starts a service with its configuration, and passes without a warning.
+// The promise: the test that users copy starts a service with its configuration, and passes without a warning. So does
+// the check of the file, also after the guides to TLS and to clients have changed it.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { command } from "../support/bridge-command.ts";
 import { freePort, startEpmd } from "../support/epmd.ts";
-import { write } from "../support/machines.ts";
+import { fromGuide } from "../support/guides.ts";
+import { fromManual, write } from "../support/machines.ts";
 import { eachOtp } from "../support/peers.ts";
 import { REPOSITORY, root, scratch, shell } from "./tools.ts";
+
+const TEST = "shop/test/bridge_test.exs";
+const CHECK = fromManual("docs/path/test.md", "SHOP_HOSTS=");
 
 /** Real configurations import other files, read relative paths and call the application's own modules. */
 const CONFIGURATION = {
@@ -27,7 +33,9 @@ const APPLICATION = `defmodule Billing.Application do
 end`;
 
 eachOtp("the starter's test", (otp) => {
-  it("starts a service that needs its configuration", { timeout: 300_000 }, async () => {
+  it("starts a service that needs its configuration, before and after the guides", {
+    timeout: 300_000,
+  }, async () => {
     const epmd = await startEpmd();
     onTestFinished(() => epmd.stop());
     const home = scratch();
@@ -43,12 +51,33 @@ eachOtp("the starter's test", (otp) => {
     for (const [name, text] of Object.entries(CONFIGURATION)) write(join(billing, "config", name), text);
     write(join(billing, "lib/billing/application.ex"), APPLICATION);
 
-    const output = await shell(otp, home, "cd isthmus/examples/starter/shop && PATH=~/bin:$PATH mix test", {
-      ERL_EPMD_PORT: String(epmd.port),
-      ERL_EPMD_ADDRESS: "127.0.0.1",
-      INSTANCE: String(await freePort()),
-    });
-    expect(output).toContain("charging 5001 cents");
-    expect(output).not.toMatch(/warning|error/i);
+    const starter = join(home, "isthmus/examples/starter");
+    const env = { ERL_EPMD_PORT: String(epmd.port), ERL_EPMD_ADDRESS: "127.0.0.1" };
+    const runChecks = async (setup = ""): Promise<void> => {
+      const commands = `${setup}\ncd '${starter}' && PATH=~/bin:$PATH\n${CHECK.trim()} > /dev/null\ncd shop && mix test`;
+      const output = await shell(otp, home, commands, { ...env, INSTANCE: String(await freePort()) });
+      expect(output).toContain("charging 5001 cents");
+      expect(output).not.toMatch(/warning|error/i);
+    };
+    const edit = (file: string, part: string | RegExp, change: (found: string) => string): void => {
+      const text = readFileSync(join(starter, file), "utf8");
+      expect(text).toMatch(part);
+      write(join(starter, file), text.replace(part, change));
+    };
+    await runChecks();
+
+    edit("isthmus.yaml", "  billing:\n", () => fromGuide("tls", "tls: {").split("clusters:\n")[1]!);
+    edit(TEST, /File.cp!.*/, () => fromGuide("tls", "File.write!").trim());
+    await runChecks();
+
+    // The guide derives the clients' port from INSTANCE, which is too large here.
+    const clients = fromGuide("clients", "web.cookie }").replace(
+      /"1\$\{INSTANCE.*"/,
+      String(await freePort()),
+    );
+    const [, cluster, route] = clients.split(/^(?:clusters|routes):\n/m);
+    edit("isthmus.yaml", "routes:\n", (line) => `${cluster}${line}${route}`);
+    edit(TEST, /billing_cookie = .*/, (line) => `${line}\n${fromGuide("clients", "create_cookie")}`);
+    await runChecks(fromGuide("clients", "export BRIDGE_HOST"));
   });
 });

@@ -12,7 +12,7 @@ export async function writeClientLoad(example: string, outfile: string): Promise
 import { setTimeout as sleep } from "node:timers/promises";
 
 async function example() {
-  ${example.replace(imports, "")}
+  ${example.replace(imports, "").replace("await billing.close();", "")}
   return billing;
 }
 
