@@ -41,6 +41,12 @@ it("every relative link of the documentation leads to a file, and to a heading i
   expect(dead).toEqual([]);
 });
 
+it("the manual's index links every page", () => {
+  const index = prose(join(root, "docs/README.md"));
+  const pages = pagesIn("docs").map((page) => page.slice("docs/".length));
+  expect(pages.filter((page) => !index.includes(`](${page})`))).toEqual(["README.md"]);
+});
+
 it("the pages that the source names exist, with the headings that it quotes", () => {
   const pages = pagesIn("");
   const sources = readdirSync(join(root, "packages"), { encoding: "utf8" })
