@@ -9,7 +9,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
  * Validates `timeoutMs`. A timeout that is too long for a timer is treated as `Infinity`.
  * @throws IsthmusError `OPTION_INVALID`
  */
-export function withLimits<
+export function withCheckedTimeout<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(options: Options): Options {
   const { timeoutMs = 0, signal } = options;

@@ -1,4 +1,4 @@
-// The old way to use a bridge, for those of 0.5.0 and for clusters without `clients: true`. The client acts
+// How to use a bridge without the client protocol, for those of 0.5.0 and for clusters without `clients: true`. The client acts
 // like a node, and asks a server on the bridge what it would ask a BEAM. The bridge's `client-service.ts`
 // describes the requests.
 
@@ -13,7 +13,7 @@ const [CHANGED, SHUTDOWN, NOPROC] = [atom("changed"), atom("shutdown"), atom("no
 const [NO_ENTRY, NO_MEMBERS] = [atom("no_entry"), atom("no_members")];
 
 /** Follows the state of the connected bridges. */
-export class OldBridges {
+export class PlainBridges {
   /** Called when a bridge may have missed broadcasts, because it has gained or lost a node. */
   onChange: (node: string) => void = () => undefined;
   readonly #node: HiddenNode;
