@@ -50,7 +50,7 @@ const paymentsOn = (node: string): number => releases.get(node)!.output.split("c
 
 async function check(): Promise<void> {
   const output = await shell(printed("operate", "isthmus check"));
-  expect(output).toContain("pool.yaml is in order");
+  expect(output).toContain("pool.yaml is valid");
   expect(output).not.toContain("notes");
 }
 

@@ -70,7 +70,7 @@ describeNetwork("the path", () => {
   });
 
   it("shows and checks the deployed pool", async () => {
-    expect(await shell(printed("operate", "isthmus check"))).toContain("pool.yaml is in order");
+    expect(await shell(printed("operate", "isthmus check"))).toContain("pool.yaml is valid");
   });
 
   it("restarts a stopped bridge before the one that carries the calls", async () => {

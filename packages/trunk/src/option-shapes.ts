@@ -8,6 +8,7 @@ export const CREDENTIALS_SHAPE: ObjectShape = {
   restricting: ["secret", "certificate"],
 };
 
+/** Describes the options of a trunk's listener for `checkShape`. */
 export const LISTENER_SHAPE: ObjectShape = {
   keys: {
     host: "string",
@@ -30,6 +31,7 @@ export const WEB_SOCKET_SHAPE: ObjectShape = {
   restricting: ["tls", "proxyCa"],
 };
 
+/** Describes the options of a trunk over NATS for `checkShape`. */
 export const NATS_SHAPE: ObjectShape = {
   keys: {
     servers: "any",

@@ -6,6 +6,7 @@ import { IsthmusError } from "./errors.ts";
 import { nearest } from "./nearest.ts";
 import { type OptionPath, pathText } from "./option-path.ts";
 
+/** The values that an option may have. A `"flag"` is any value whose truthiness means what it says. */
 export type OptionShape =
   | "any"
   | "string"
@@ -19,6 +20,7 @@ export type OptionShape =
   | { readonly mapOf: OptionShape }
   | ObjectShape;
 
+/** The shape of an object with known keys. */
 export interface ObjectShape {
   readonly keys: Readonly<Record<string, OptionShape>>;
   readonly required?: readonly string[];

@@ -2,6 +2,7 @@
 import type { TlsSide } from "@isthmus/dist-handshake";
 import type { ObjectShape, OptionShape } from "@isthmus/wire/internal";
 
+/** Describes the TLS options for dialing or for accepting. */
 export const TLS_SIDE_SHAPE: ObjectShape = {
   keys: {
     cert: "any",
@@ -20,6 +21,7 @@ export const TLS_SIDE_SHAPE: ObjectShape = {
   restricting: ["ca", "minVersion", "ciphers"],
 };
 
+/** Describes a node's `tls` option for `checkShape`. */
 export const NODE_TLS_SHAPE: ObjectShape = {
   keys: { dial: TLS_SIDE_SHAPE, accept: TLS_SIDE_SHAPE, checkNames: { oneOf: [true, false] } },
   restricting: ["dial", "accept", "checkNames"],

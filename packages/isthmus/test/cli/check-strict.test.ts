@@ -33,7 +33,7 @@ it.each([
 ])("check accepts an %s, and fails on warnings only with --strict", async (_, text) => {
   expect(await run(text, { strict: true })).toEqual({
     status: 0,
-    output: expect.stringContaining("is in order"),
+    output: expect.stringContaining("is valid"),
   });
   const doubtful = text.replace("shop-cookie-12345", "$THE_SHOP_COOKIE");
   const warning = expect.stringMatching(/file\.yaml:\d:\d+: \S+cookie is read literally/);
