@@ -28,7 +28,13 @@ describe.each([
   it.each([255, 256, 4096, 2 ** 15, 2 ** 16, 2 ** 24])(
     "a struct behind a binary of %i bytes is found",
     (size) => {
-      expect(verdict([Buffer.alloc(size, TAG.NIL), unlisted()])).toEqual(DENIED);
+      const term = [0, Buffer.alloc(size, TAG.NIL), unlisted()];
+      expect(verdict(term)).toEqual(DENIED);
+
+      // Unlike a copy, this has the binary in its buffer, however large it is.
+      const out = new TermWriter();
+      out.term(term);
+      expect(judge(out, check)).toEqual(DENIED);
     },
   );
 
