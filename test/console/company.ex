@@ -35,6 +35,18 @@ defmodule Company do
     Process.unlink(supervisor)
     file = :code.which(__MODULE__) |> Path.dirname() |> Path.join("incident")
 
+    {:ok, _} = :pg.start(Phoenix.PubSub)
+    worker = spawn(fn -> Stream.repeatedly(fn -> receive do: (_ -> :ok) end) |> Stream.run() end)
+    :pg.join(Phoenix.PubSub, Shop.PubSub.Adapter, worker)
+
+    if String.starts_with?("#{node()}", "shop") do
+      every(1000, fn ->
+        resize_pool(worker)
+        broadcast()
+        if incident() == "merge", do: merge_with(:"accounts1@127.0.0.1")
+      end)
+    end
+
     every(100, fn ->
       :persistent_term.put(:incident, File.read!(file))
       if incident() == "stop #{node()}", do: {Supervisor.stop(supervisor), System.halt()}
@@ -55,6 +67,9 @@ defmodule Company do
       incident() == "hang #{name}" ->
         Process.sleep(6000)
 
+      incident() == "slow #{name}" ->
+        Process.sleep(2000)
+
       String.starts_with?("raise #{node()}", incident()) ->
         raise DatabaseDown
 
@@ -73,6 +88,29 @@ defmodule Company do
     if incident() != "idle", do: Isthmus.Pool.call(module, name, [argument])
   catch
     _, _ -> :failed
+  end
+
+  # These two do what Phoenix.PubSub's adapter does.
+  defp broadcast do
+    payload = if incident() == "coupon broadcast", do: %Shop.Coupon{}, else: 1
+
+    for pid <- :pg.get_members(Phoenix.PubSub, Shop.PubSub.Adapter),
+        do: send(pid, {:forward_to_local, "orders:1", payload, Phoenix.PubSub})
+  end
+
+  defp resize_pool(worker) do
+    joined = :pg.get_local_members(Phoenix.PubSub, Shop.PubSub.Adapter_2)
+
+    cond do
+      incident() != "pool_size" -> :pg.leave(Phoenix.PubSub, Shop.PubSub.Adapter_2, joined)
+      joined == [] -> :pg.join(Phoenix.PubSub, Shop.PubSub.Adapter_2, worker)
+      true -> :ok
+    end
+  end
+
+  defp merge_with(node) do
+    Node.set_cookie(node, :cookie_of_accounts)
+    Node.connect(node)
   end
 
   defp incident, do: :persistent_term.get(:incident, "idle")

@@ -1,6 +1,6 @@
-// The promise: if at least five and at least half of a function's recent calls fail or are denied, the first screen of
-// each view names the function or its route, and the cause. packages/isthmus/test/admin/outages.test.ts tests how soon,
-// and for how long.
+// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail, are
+// denied or have become slow, the first screen of each view names the function or its route, and the cause.
+// packages/isthmus/test/status/promise.test.ts tests how soon, and for how long.
 //
 // With ISTHMUS_SCREENSHOT=1, this test writes docs/console.png, and saves every screen in .test-cache/screens.
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -87,9 +87,11 @@ it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
 
   const summary = await status(3);
   expect(summary.filter((row) => / ready /.test(row))).toHaveLength(3);
-  expect(summary.length).toBeLessThanOrEqual(10);
+  expect(summary.length).toBeLessThanOrEqual(14);
   expect(await page.locator("#state").textContent()).toBe("Ready");
   expect(await VIEWS.console()).toContain("1 of 3 bridges");
+  for (const [message, view] of Object.entries(VIEWS).filter(([name]) => !name.includes("scrolled")))
+    expect(await view(), message).toMatch(/had \d+ calls, and [\d.]+ % succeeded.*slowest route is/);
   for (const route of ["Billing.Api", "Billing.Invoices", "Stock.Api", "Accounts.Api", "Accounts.Mail"]) {
     expect(await VIEWS.console()).toContain(route);
     expect(await VIEWS.top()).toContain(route);
@@ -105,26 +107,61 @@ it("a rolling deployment is no outage", { timeout: 240_000 }, async () => {
   for (const name of ["billing1", "billing2", "billing3"]) await expectNoOutageDuring(company.redeploy(name));
 });
 
+async function refuseClient(): Promise<void> {
+  for (let attempts = 0; attempts < 5; attempts++) expect(await company.connect("old")).toBe(false);
+}
+
+async function expectEverywhere(name: string, named: RegExp): Promise<void> {
+  for (const [message, view] of Object.entries(VIEWS))
+    await expect.poll(view, { ...SOON, message }).toMatch(named);
+
+  await expect.poll(() => page.locator("#state").textContent(), SOON).not.toBe("Ready");
+  expect(await page.title()).toMatch(/^(Outage|Ready, with problems)/);
+  expect(top.rows()[0]).toMatch(/OUTAGE|with problems/);
+  expect(top.rows().length).toBeLessThanOrEqual(ROWS);
+  await inspect(name);
+}
+
+it.each([
+  ["a function becomes slow", () => company.cause("slow charge"), /Billing.Api.charge.{0,200}usually/],
+  ["unequal pool sizes", () => company.cause("pool_size"), /pool_size of Shop.PubSub differs/],
+  ["a wrong cookie", refuseClient, /wrong cookie.{0,200}remsh-js/],
+  ["a CPU limit", () => void company.starve(), /lacks CPU time/],
+  ["the callers are cut off", () => company.freeze("shop"), /outage.*nodes of shop do not answer/is],
+])("%s, and then ends", { timeout: 300_000 }, async (name, cause, named) => {
+  await cause();
+  await expectEverywhere(name, named);
+
+  company.cause("nothing");
+  company.thaw();
+  expect(await company.connect("cookie_of_shop")).toBe(true);
+  await expect.poll(() => page.locator("#state").textContent(), { ...SOON, timeout: 120_000 }).toBe("Ready");
+  await expect.poll(VIEWS.console, SOON).toMatch(/ended.* from [\d:]+ to /s);
+  await inspect(`${name}, ended`);
+});
+
+it("denied broadcasts show on the bridges that forward them", { timeout: 120_000 }, async () => {
+  company.cause("coupon broadcast");
+  const named = /broadcast of Shop.PubSub.{0,300}Shop.Coupon/;
+  await expect.poll(VIEWS["status of the pool"], SOON).toMatch(named);
+});
+
 // The incidents follow each other, so each must also get past the remains of the earlier ones.
 it.each([
   ["an unlisted struct", () => company.cause("coupon charge"), /Billing.Api.charge.{0,200}Shop.Coupon/],
   ["a function hangs", () => company.cause("hang quote"), /Billing.Api.quote.{0,200}stopped waiting/],
   ["one node raises", () => company.cause("raise billing2"), /Billing.{0,100}billing2@.{0,200}DatabaseDown/],
-  ["a cluster is killed", () => company.kill("stock"), /outage.*Stock.Api.{0,200}is connected/is],
+  ["a cluster is killed", () => company.kill("stock"), /outage.*stock have stopped.{0,400}Stock.Api/is],
   [
     "all of billing raises",
     () => company.cause("raise billing"),
     /Billing.Invoices.{0,100}billing1@.{0,200}DatabaseDown/,
   ],
+  ["two clusters merge", () => company.cause("merge"), /accounts and shop have merged/],
 ])("%s", { timeout: 300_000 }, async (name, cause, named) => {
   company.cause("nothing");
   await cause();
-  for (const [message, view] of Object.entries(VIEWS))
-    await expect.poll(view, { ...SOON, message }).toMatch(named);
-
-  await expect.poll(() => page.locator("#state").textContent(), SOON).not.toBe("Ready");
-  expect(top.rows().length).toBeLessThanOrEqual(ROWS);
-  await inspect(name);
+  await expectEverywhere(name, named);
 });
 
 it("a route opens to show its nodes and functions", { timeout: 120_000 }, async () => {
