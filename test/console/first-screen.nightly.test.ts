@@ -1,6 +1,6 @@
-// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail, are
-// denied or have become slow, the first screen of each view names the function or its route, and the cause.
-// packages/isthmus/test/status/promise.test.ts tests how soon, and for how long.
+// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail,
+// are denied or have become slow, the first screen of each view names the function or its route, and the
+// cause. packages/isthmus/test/status/promise.test.ts tests how soon, and for how long.
 //
 // With ISTHMUS_SCREENSHOT=1, this test writes docs/console.png, and saves every screen in .test-cache/screens.
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -102,7 +102,9 @@ const LIMITS: ReadonlyMap<string | undefined, CauseCode> = new Map([
   ["more than max_running", "max_running"],
 ]);
 
-/** The key that a denied signal has exceeded. These reasons are also labels of metrics, so they never change. */
+/**
+ * The key that a denied signal has exceeded. These reasons are also labels of metrics, so they never change.
+ */
 export function limitOf({ reason }: { readonly reason?: string | undefined }): CauseCode | undefined {
   return LIMITS.get(reason);
 }

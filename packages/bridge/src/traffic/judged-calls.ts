@@ -1,7 +1,7 @@
 // Judges what has recently gone wrong with one exported function or name.
 //
-// Each sort of trouble has records of its own, because each is compared with other successes, and only some can
-// be an outage. For example, casts are still delivered to a server that hangs.
+// Each sort of trouble has records of its own, because each is compared with other successes, and only some
+// can be an outage. For example, casts are still delivered to a server that hangs.
 
 import { FREQUENT_SHARE, RecentFailures } from "./recent-failures.ts";
 import type { Tally } from "./tally.ts";

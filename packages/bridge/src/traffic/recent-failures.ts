@@ -25,7 +25,9 @@ export const FREQUENT_SHARE = 0.05;
 /** An outage ends early once four in five calls have succeeded for this long, if there were enough calls to tell. */
 const RECOVERY_MS = 15_000;
 const RECOVERY_CALLS = 20;
-/** Any cause ends once so many calls have succeeded that, at its earlier rate, this many would have failed. */
+/**
+ * Any cause ends once so many calls have succeeded that, at its earlier rate, this many would have failed.
+ */
 const RECOVERY_EVIDENCE = 16;
 const MAX_MAIN_CAUSES = 3;
 /** Cancellations are an outage only if there are more than this many for each answer. */
@@ -115,7 +117,10 @@ export class RecentFailures {
     return failures >= needed && failures > CANCELLED_PER_ANSWER * answers ? mainCauses(counts) : [];
   }
 
-  /** Whether, since some recent moment, a cause has failed at least five calls and at least this share of them. */
+  /**
+   * Whether, since some recent moment, a cause has failed at least five calls and at least this share of
+   * them.
+   */
   isFrequent(tally: Tally, now: number, share: number): boolean {
     const successes = this.#successes();
     let failures = 0;
@@ -125,7 +130,10 @@ export class RecentFailures {
     });
   }
 
-  /** The calls since a cause began or came back. Undefined if calls have succeeded again since its last failure. */
+  /**
+   * The calls since a cause began or came back. Undefined if calls have succeeded again since its last
+   * failure.
+   */
   sinceRecovery(tally: Tally, now: number): { failures: number; successes: number } | undefined {
     const slices = this.#slicesSinceRecovery(countOf(tally), now);
     const failures = slices.reduce((sum, slice) => sum + countOf(tally)(slice), 0);

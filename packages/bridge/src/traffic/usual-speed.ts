@@ -5,7 +5,9 @@
 import { FREQUENT_SHARE, MIN_FAILURES } from "./recent-failures.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Fewer fast calls than this say nothing about a function, because a long poll is sometimes answered at once. */
+/**
+ * Fewer fast calls than this say nothing about a function, because a long poll is sometimes answered at once.
+ */
 const MIN_FAST_CALLS = 10;
 /** Slow calls come in clusters by chance, so only this multiple of their usual share is a change. */
 const FACTOR = 10;

@@ -1,5 +1,5 @@
-// Remembers who has been refused for a wrong cookie. Such a peer never connects, so nothing else would show that
-// its calls fail. These peers have not authenticated, and can make up any number of names.
+// Remembers who has been refused for a wrong cookie. Such a peer never connects, so nothing else would show
+// that its calls fail. These peers have not authenticated, and can make up any number of names.
 
 import type { Clock } from "@isthmus/wire";
 

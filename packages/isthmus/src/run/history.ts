@@ -1,10 +1,10 @@
-// Samples the daemon's status every five seconds, because one status cannot say when a problem began, that it has
-// ended, or what the last minute's traffic was. The result is `recent` in `/status`.
+// Samples the daemon's status every five seconds, because one status cannot say when a problem began, that it
+// has ended, or what the last minute's traffic was. The result is `recent` in `/status`.
 
 import type { BridgeStatus } from "@isthmus/bridge";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Problem } from "../../console/overview.js";
-import { headingOf, isSerious, keyOf } from "../../console/words.js";
+import { headingOf, isSerious, keyOf, sum } from "../../console/words.js";
 import type { Recent, RecordedProblem, WaitingCalls } from "../admin/status.ts";
 import { listProblems } from "../status/overview.ts";
 import { shortId } from "../status/recent.ts";
@@ -15,6 +15,12 @@ import { TrafficHistory } from "./traffic-history.ts";
 import { WaitingWatch } from "./waiting-calls.ts";
 
 const SAMPLE_MS = 5000;
+/**
+ * A sample looks at each node of each function. Beyond this many, samples are rarer, to stay below 1 % of a
+ * core.
+ */
+const NODES_PER_SAMPLE = 8000;
+const MAX_SAMPLE_MS = 30_000;
 /** The start is watched more closely, so that an incident soon after it is not taken for a part of it. */
 const STARTING_SAMPLE_MS = 1000;
 /** The start ends once everything works, or else after this time, by which its problems have all appeared. */
@@ -87,17 +93,23 @@ export class History {
   }
 
   readonly #tick = (): void => {
-    let isStarting = false;
+    let waitMs = SAMPLE_MS;
     try {
-      isStarting = this.#sample() !== "standby" && this.#startingSince !== undefined;
+      waitMs = this.#waitAfter(this.#sample());
     } catch (err) {
       // A fault in the views must not stop a bridge that carries calls.
       this.#options.logger.error({ err }, "status not sampled");
     }
-    this.#timer = this.#options.clock.after(isStarting ? STARTING_SAMPLE_MS : SAMPLE_MS, this.#tick);
+    this.#timer = this.#options.clock.after(waitMs, this.#tick);
   };
 
-  #sample(): Sampled["state"] {
+  #waitAfter({ state, bridge }: Sampled): number {
+    const nodes = sum((bridge?.targets ?? []).map((target) => target.nodes.length));
+    if (nodes > NODES_PER_SAMPLE) return Math.min(MAX_SAMPLE_MS, (SAMPLE_MS * nodes) / NODES_PER_SAMPLE);
+    return this.#startingSince === undefined || state === "standby" ? SAMPLE_MS : STARTING_SAMPLE_MS;
+  }
+
+  #sample(): Sampled {
     const { clock, dateNow } = this.#options;
     const now = clock.now();
     const status = this.#options.status();
@@ -120,7 +132,7 @@ export class History {
       if ((works && !problems.some(isSerious)) || now - this.#startingSince >= START_MS)
         this.#startingSince = undefined;
     }
-    return status.state;
+    return status;
   }
 
   #track(problems: readonly Problem[], now: number): void {
@@ -180,7 +192,8 @@ function isUnreachable({ code }: RecordedProblem): boolean {
 function recordOf(problem: Problem, id: string, since: string): RecordedProblem {
   const { code, level, title, details, affected = [] } = problem;
   // A slice would keep the whole of a long string in memory.
-  const cut = (text: string): string => Buffer.from(text.slice(0, MAX_TEXT_LENGTH)).toString();
+  const cut = (text: string): string =>
+    text.length > MAX_TEXT_LENGTH ? `${Buffer.from(text.slice(0, MAX_TEXT_LENGTH))}...` : text;
   const lines = [...affected, ...details].slice(0, MAX_DETAILS).map(cut);
   return { id, code, level, title: cut(`${headingOf(problem)} ${title}`.trimStart()), details: lines, since };
 }

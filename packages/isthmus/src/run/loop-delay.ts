@@ -1,4 +1,5 @@
-// Notices that the bridge lacks CPU time. It would otherwise see only slow and abandoned calls, and blame their nodes.
+// Notices that the bridge lacks CPU time. It would otherwise see only slow and abandoned calls, and blame
+// their nodes.
 
 import type { Clock, Timer } from "@isthmus/wire";
 

@@ -1,5 +1,5 @@
-// Finds the functions and servers that have stopped answering. A call counts as slow or abandoned only when it ends, so nothing
-// else would show a hang for as long as the callers' timeout.
+// Finds the functions and servers that have stopped answering. A call counts as slow or abandoned only when
+// it ends, so nothing else would show a hang for as long as the callers' timeout.
 
 import type { BridgeStatus, TrafficStatus } from "@isthmus/bridge";
 import { keyOf, routeNodes, sum } from "../../console/words.js";

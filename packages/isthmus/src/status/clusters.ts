@@ -1,5 +1,5 @@
-// The problems of a bridge's connections. When a whole cluster cannot be reached, everything that follows from
-// that becomes one entry, which leads with the reason.
+// The problems of a bridge's connections. When a whole cluster cannot be reached, everything that follows
+// from that becomes one entry, which leads with the reason.
 
 import type { BridgeStatus, ClusterStatus } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
@@ -23,7 +23,10 @@ export function isUnreachable({ clients, port, connected }: ClusterStatus): bool
   return !(clients && port !== undefined) && connected.every(({ silent }) => silent);
 }
 
-/** Whether a cluster only serves routes, and for each of them a route that is at least as good serves elsewhere. */
+/**
+ * Whether a cluster only serves routes, and for each of them a route that is at least as good serves
+ * elsewhere.
+ */
 export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean {
   const own = bridge.targets.filter(({ to }) => to === id);
   const isShared = [...bridge.groups, ...bridge.mirrors].some(({ from, to }) => from === id || to === id);
@@ -127,7 +130,9 @@ export function withClusterEntries(
   return [...entries, ...problems.filter(({ cluster }) => !lost.some(({ id }) => id === cluster))];
 }
 
-/** No bridge sees the calls of a cluster that it cannot reach, so only the connection shows that they fail. */
+/**
+ * No bridge sees the calls of a cluster that it cannot reach, so only the connection shows that they fail.
+ */
 function lostCallers(
   cluster: ClusterStatus,
   bridge: BridgeStatus,
@@ -165,7 +170,9 @@ function failuresOf({ topologies }: ClusterStatus): DialedNode[] {
   return topologies.flatMap(({ nodes }) => nodes.filter(({ error }) => error !== undefined));
 }
 
-/** Whether a node's host says that it is not running. A stopped container also loses its epmd and its name. */
+/**
+ * Whether a node's host says that it is not running. A stopped container also loses its epmd and its name.
+ */
 function hasStopped({ error, systemError }: DialedNode): boolean {
   return error === "NODE_NOT_REGISTERED" || systemError === "ECONNREFUSED" || systemError === "ENOTFOUND";
 }

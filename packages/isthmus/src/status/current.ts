@@ -1,4 +1,5 @@
-// Collects the problems that one bridge has at this moment, as opposed to the causes of its last five minutes.
+// Collects the problems that one bridge has at this moment, as opposed to the causes of its last five
+// minutes.
 
 import type { CompleteStatus, Problem } from "../../console/overview.js";
 import { counted, firstFew, keyOf, readable } from "../../console/words.js";

@@ -1,7 +1,8 @@
 // Every kind of problem, with its level and the alerts in monitoring/alerts.yaml that report the same thing.
 //
-// Other files find the problems and put them into words, but only this one decides how serious they are. Within a
-// level, the views list a bridge's conditions in the order of this table, which has causes before their effects.
+// Other files find the problems and put them into words, but only this one decides how serious they are.
+// Within a level, the views list a bridge's conditions in the order of this table, which has causes before
+// their effects.
 
 import type { Level } from "../../console/overview.js";
 

@@ -44,11 +44,13 @@ export function endedProblems(reports: readonly Report[], current: readonly Prob
     .filter(({ id }) => !seen.has(id) && seen.add(id))
     .slice(0, MAX_ENDED)
     .map(({ id, code, title, details, since, until }) => {
-      return { id: `ended ${id}`, code, level: "notice", title, details, since, until };
+      return { id: `ended ${id}`, code, level: "notice", title, details: details.slice(0, 1), since, until };
     });
 }
 
-/** Adds up the traffic of several bridges. A route is silent only if no other bridge has had its calls since. */
+/**
+ * Adds up the traffic of several bridges. A route is silent only if no other bridge has had its calls since.
+ */
 export function poolEvidence(all: readonly Evidence[]): Evidence {
   const total = (read: (one: Evidence) => number): number => sum(all.map(read));
   const silent = all

@@ -13,7 +13,9 @@ export const NOWHERE_MS = 5_000;
 const MAX_NAMED = 8;
 const MAX_SENTENCES = 20;
 
-/** The CLI of 0.9.0 recognizes each `reason` in a bridge's `problems`, and would list a reworded one twice. */
+/**
+ * The CLI of 0.9.0 recognizes each `reason` in a bridge's `problems`, and would list a reworded one twice.
+ */
 const WHY = {
   no_node: {
     title: (to: string) => `No connected node of ${to} matches the route.`,
@@ -167,7 +169,10 @@ function functionsWithoutNode({ targets }: BridgeStatus): Unserved[] {
   });
 }
 
-/** Calls to frozen nodes are not counted until those answer or disconnect, so only their state shows this outage. */
+/**
+ * Calls to frozen nodes are not counted until those answer or disconnect, so only their state shows this
+ * outage.
+ */
 function silentRoutes({ targets }: BridgeStatus): Unserved[] {
   return withoutWorkingNode(targets)
     .filter(({ nodes }) => nodes.some(({ state }) => state === "silent"))

@@ -1,5 +1,5 @@
-// A false alarm teaches people to look away. These scenes must show no outage and no warning at any moment, and
-// their summary must state only what the bridge has seen.
+// A false alarm teaches people to look away. These scenes must show no outage and no warning at any moment,
+// and their summary must state only what the bridge has seen.
 import { describe, expect, it } from "vitest";
 import { OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
 import { stateOf } from "../../console/words.js";

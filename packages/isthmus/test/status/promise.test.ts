@@ -1,6 +1,7 @@
-// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail, are
-// denied or have become slow, each view shows a warning or an outage within 30 seconds. Where the bridge knows the
-// cause, the first screen names it. test/console/first-screen.nightly.test.ts has real nodes and a browser.
+// The promise: if at least five and at least half of a function's recent calls or a PubSub's broadcasts fail,
+// are denied or have become slow, each view shows a warning or an outage within 30 seconds. Where the bridge
+// knows the cause, the first screen names it. test/console/first-screen.nightly.test.ts has real nodes and a
+// browser.
 import { raise } from "@isthmus/core";
 import { parseTerm } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";

@@ -9,7 +9,7 @@ import { RouteRates } from "../../console/routes.js";
 import { showPool, showStatus } from "../../src/cli/commands/status.ts";
 import { checkLiveness } from "../../src/status/ask.ts";
 import { describeTop } from "../../src/status/text/top.ts";
-import { overviewOf } from "../admin/views.ts";
+import { listProblems, overviewOf } from "../admin/views.ts";
 
 const FOLDER = new URL("releases/", import.meta.url);
 const RELEASES = readdirSync(FOLDER).map((name) => name.replace(".json", ""));
@@ -64,6 +64,25 @@ describe.each(RELEASES)("a bridge of %s", (release) => {
 it("a pool of all releases has the denial once", async () => {
   const urls = await Promise.all(RELEASES.map(replay));
   expect((await printed(() => showPool(urls, false))).match(/call to secret/g)).toHaveLength(1);
+});
+
+it("a mixed pool has a denial once, although its releases word the advice differently", () => {
+  const [older, newer] = ["0.8.0", "0.9.0"].map(recorded);
+  const denied = { rule: "routes[0]", to: "billing" };
+  const reason = (advice: string) => `the strict boundary denies the struct URI. To allow it, ${advice}.`;
+  for (const one of older.status.bridge.denials)
+    Object.assign(one, denied, { reason: reason("add to routes[0]: structs: [URI]") });
+  const cause = newer.status.bridge.causes.find(({ kind }) => kind === "denied");
+  Object.assign(cause, denied, { id: "new", reason: reason("add URI to the structs of routes[0]") });
+
+  const reports = [older, newer].map(({ status, readiness }, at) => ({
+    ...status,
+    readiness,
+    url: `b${at}`,
+  }));
+  expect(listProblems(reports).filter(({ label }) => label === "denied")).toMatchObject([
+    { when: expect.stringMatching(/^6 times/), details: [cause.reason], bridges: undefined },
+  ]);
 });
 
 it("passes on why the admin server refuses a request", async () => {

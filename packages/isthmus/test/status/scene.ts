@@ -1,5 +1,5 @@
-// A real bridge with its history, between clusters in memory, and the first screen of each view. The test moves
-// the clock.
+// A real bridge with its history, between clusters in memory, and the first screen of each view. The test
+// moves the clock.
 import { phoenixPubSub } from "@isthmus/bridge";
 import { startPg } from "@isthmus/core";
 import { atom, parseTerm } from "@isthmus/etf";
@@ -101,7 +101,9 @@ export async function startScene({ routes = FUNCTIONS, ...options }: Record<stri
       );
     },
 
-    /** Checks that the worst problem has this level, and that the first screen of each view has these words. */
+    /**
+     * Checks that the worst problem has this level, and that the first screen of each view has these words.
+     */
     expectShown(level: "outage" | "warning", ...words: RegExp[]) {
       const overview = scene.overview();
       expect(overview.problems[0]?.level).toBe(level);
