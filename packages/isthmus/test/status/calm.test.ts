@@ -29,7 +29,7 @@ it("a night without calls is ready, and says since when the route has been silen
 
   for (let i = 0; i < 20; i++) await scene.pass(5000);
   expectEverywhere(scene, /had no traffic. api \(shop to billing\) was busy, and has been silent since/);
-  expect(scene.screens()["status of a pool"]).toContain("In the last minute, all 2 bridges had");
+  expect(scene.screens()["status of a pool"]).toContain("In the last minute, the 2 bridges had");
   expect(stateOf(scene.overview())).toEqual({ colour: "good", text: "Ready" });
 
   await scene.during(1, () => scene.call(0));

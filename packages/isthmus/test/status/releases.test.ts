@@ -68,7 +68,7 @@ it("a pool of all releases has the denial once", async () => {
 
 it("a mixed pool has a denial once, although its releases word the advice differently", () => {
   const [older, newer] = ["0.8.0", "0.9.0"].map(recorded);
-  const denied = { rule: "routes[0]", to: "billing" };
+  const denied = { rule: "routes[0]", to: "billing", allow: undefined };
   const reason = (advice: string) => `the strict boundary denies the struct URI. To allow it, ${advice}.`;
   for (const one of older.status.bridge.denials)
     Object.assign(one, denied, { reason: reason("add to routes[0]: structs: [URI]") });
