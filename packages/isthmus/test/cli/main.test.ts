@@ -127,7 +127,7 @@ describe("the CLI", () => {
         encoding: "utf8",
       });
       expect(status).toBe(1);
-      expect(stderr).toMatch(/^isthmus: the source is not compiled yet\. Run `npm start` or `pnpm build`/);
+      expect(stderr).toMatch(/^isthmus: the source is not compiled yet\. Run `npm start`/);
     } finally {
       rmSync(folder, { recursive: true });
     }
