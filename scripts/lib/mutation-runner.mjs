@@ -77,7 +77,8 @@ class WarmRunner {
 
   async dryRun() {
     const tests = await this.#run(undefined);
-    return { status: "complete", tests, mutantCoverage: stryker.mutantCoverage };
+    // What creates a module's state runs only in the first test, but all tests depend on it.
+    return { status: "complete", tests, mutantCoverage: this.#hasState ? undefined : stryker.mutantCoverage };
   }
 
   async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }) {

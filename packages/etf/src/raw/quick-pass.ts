@@ -147,7 +147,7 @@ function createWindow(): Window {
 
   function fill(bytes: Buffer, start: number, limit: number): number {
     length = bytes.copy(INPUT, 0, start, Math.max(start, Math.min(limit, start + WINDOW_BYTES)));
-    for (let at = length; at < length + PADDING_BYTES; at++) INPUT[at] = 0;
+    INPUT.fill(0, length, length + PADDING_BYTES);
     HASHES.fill(0);
     CACHED.fill(0);
     usedSlots = 0;

@@ -65,6 +65,8 @@ describe.each([false, true])("with counted atoms: %s", (counts) => {
     ["an atom that is not ASCII", holding("7702c3a9")],
     ["an integer as a key", map(["6101 6a", "5200 6a"])],
     ["a longer key", map([`${binary(64)} 6a`, "5200 6a"])],
+    ["an integer with a zero in front", holding("6e05000102030400")],
+    ["an integer with another sign", holding("6e05020102030405")],
     ["a large binary", holding(binary(32_768))],
     ["129 keys", stringKeys(129)],
     ["17 levels", holding(`${"6801".repeat(16)} 6a`)],
@@ -77,6 +79,7 @@ describe.each([false, true])("with counted atoms: %s", (counts) => {
 it.each([
   "6107",
   "5200",
+  "5201",
   "770161",
   "6b000141",
   "6d0000000141",
@@ -93,6 +96,23 @@ it.each([
   expect(copy(endingAt(WINDOW_BYTES)).confirmed).toBe(WINDOW_BYTES);
   for (let beyond = 1; beyond <= hex(last).length; beyond++)
     expect(copy(endingAt(WINDOW_BYTES + beyond)).confirmed).toBeLessThan(100);
+});
+
+it.each([
+  ["a binary", `5201 ${binary(1000)}`],
+  ["a string", `5201 6b03e8 ${"41".repeat(1000)}`],
+  ["an integer", `5201 6eff00 ${"41".repeat(255)}`],
+  ["a key", `${binary(63)} 6a`],
+])("does not follow %s out of the window", (_, entry) => {
+  const withFilling = (size: number, ...rest: string[]): string =>
+    map([`5200 6803 ${binary(30_000)} ${binary(30_000)} ${binary(size)}`, ...rest]);
+  const size = WINDOW_BYTES - 10 - hex(withFilling(0)).length;
+  expect(copy(withFilling(size, entry, "770163 6a")).confirmed).toBe(0);
+});
+
+it("gives up at a key that it does not know, and tries the value of one that may be a duplicate", () => {
+  expect(copy(map(["5200 6a", "6101 6a"])).wasted).toBe(8);
+  expect(copy(map(["5200 6a", `6d0000000161 ${ROW}`])).confirmed).toBe(hex(ROW).length);
 });
 
 it.each([{ quickPass: false }, { atomCache: false }])("is not tried with %j", (target) => {
