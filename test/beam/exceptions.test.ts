@@ -1,5 +1,6 @@
-// The promise: an untrusted partner's exception reaches a caller of `call!` with its module and its fields, but
-// writes no line into the caller's log, crashes no log handler, and runs no code that is not an exception's.
+// The promise: an untrusted partner's exception reaches a caller of `call!` with its module and its fields,
+// but writes no line into the caller's log, crashes no log handler, and runs no code that is not an
+// exception's.
 import { expect, it } from "vitest";
 import { elixir } from "../support/elixir-beam.ts";
 import { eachOtp } from "../support/peers.ts";

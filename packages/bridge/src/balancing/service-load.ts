@@ -75,7 +75,9 @@ export class ServiceLoad {
     return load !== undefined && this.#calls - load.lastCall < load.spacing && load.erring.includes(mfa);
   }
 
-  /** Whether recent calls show that a node works. Having few casts does not, because they may fail at once. */
+  /**
+   * Whether recent calls show that a node works. Having few casts does not, because they may fail at once.
+   */
   succeeds(node: Atom): boolean {
     const load = this.nodes.get(node);
     if (load === undefined || load.spacing > 0) return false;

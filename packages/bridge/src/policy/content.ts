@@ -1,8 +1,9 @@
-// Judges the content of a request under the strict boundary. It may contain plain data, the structs that its entry
-// lists, and funs only if the entry allows them.
+// Judges the content of a request under the strict boundary. It may contain plain data, the structs that its
+// entry lists, and funs only if the entry allows them.
 //
-// A request with Ecto rows has thousands of terms, so one loop reads the most common kinds straight from the bytes
-// that will be sent. It leaves all other kinds to `CanonicalTerm`, which also knows about attached binaries.
+// A request with Ecto rows has thousands of terms, so one loop reads the most common kinds straight from the
+// bytes that will be sent. It leaves all other kinds to `CanonicalTerm`, which also knows about attached
+// binaries.
 
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import { anyMatches, type Pattern } from "../plan/pattern.ts";
@@ -36,7 +37,10 @@ export interface Content {
 
 /** Reads one term. Its methods return the index after what they have read, or -1 if they deny it. */
 class Search {
-  /** The structs that are not listed. The search goes on after each, so that one line of the log can name them all. */
+  /**
+   * The structs that are not listed. The search goes on after each, so that one line of the log can name them
+   * all.
+   */
   readonly missing: string[] = [];
   stoppedBy: "size" | "fun" = "size";
   readonly #term: CanonicalTerm;
@@ -53,8 +57,9 @@ class Search {
   }
 
   /**
-   * Reads `count` terms, which are the keys and values of a map if `isMap` is set. The tags are literals, because V8
-   * would load a constant for each comparison, and each `| 0` lets it keep the index in a register.
+   * Reads `count` terms, which are the keys and values of a map if `isMap` is set. The tags are literals,
+   * because V8 would load a constant for each comparison, and each `| 0` lets it keep the index in a
+   * register.
    */
   read(start: number, count: number, depth: number, isMap: boolean): number {
     this.#termsLeft -= count;

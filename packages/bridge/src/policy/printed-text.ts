@@ -1,8 +1,8 @@
-// Escapes the text in an untrusted cluster's answers that Elixir prints as it is. A newline there would forge a
-// line of the caller's log, and an invalid byte can crash a log handler, which OTP then removes.
+// Escapes the text in an untrusted cluster's answers that Elixir prints as it is. A newline there would forge
+// a line of the caller's log, and an invalid byte can crash a log handler, which OTP then removes.
 //
-// That text is the `message` of an exception, and the message and stack of a worker's error. A message that is
-// not a binary needs nothing, because `Exception.message/1` inspects it.
+// That text is the `message` of an exception, and the message and stack of a worker's error. A message that
+// is not a binary needs nothing, because `Exception.message/1` inspects it.
 
 import { atom, type TermWriter } from "@isthmus/etf";
 import { CanonicalTerm, type Edit, TAG } from "./canonical-term.ts";

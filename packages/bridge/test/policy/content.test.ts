@@ -1,4 +1,5 @@
-// The corners of the search for structs that random terms rarely reach. `quick-readers.test.ts` covers the rest.
+// The corners of the search for structs that random terms rarely reach. `quick-readers.test.ts` covers the
+// rest.
 import { atom, type Term, TermMap, TermWriter, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { CanonicalTerm, MAX_SEARCHED_TERMS, TAG } from "../../src/policy/canonical-term.ts";

@@ -1,5 +1,6 @@
-// The promise: with or without the copier's quick pass, every input gives the same bytes, header, errors, counted
-// atoms, public fields of the copier and verdict. The verdict without it comes from the strict check of 0.9.0.
+// The promise: with or without the copier's quick pass, every input gives the same bytes, header, errors,
+// counted atoms, public fields of the copier and verdict. The verdict without it comes from the strict check
+// of 0.9.0.
 import { isDeepStrictEqual } from "node:util";
 import { atom, TermWriter } from "@isthmus/etf";
 import { KnownNames, TermCopier } from "@isthmus/etf/raw";

@@ -1,4 +1,5 @@
-// Random terms that are mostly plain data and structs, with a few parts that one of the quick readers must notice.
+// Random terms that are mostly plain data and structs, with a few parts that one of the quick readers must
+// notice.
 import { RandomBytes } from "../../../../test/support/random-bytes.ts";
 
 const STRUCTS = "Shop.Order Decimal DateTime Date MapSet Shop.Item File.Stream Ecto.Query"

@@ -78,7 +78,10 @@ export interface TermTarget {
    * limit on new names. Node names are not counted here, because the translator handles them.
    */
   readonly names?: KnownNames | undefined;
-  /** If it is false, the copier reads every term itself, without `quick-pass.ts`. The copy is the same. @internal */
+  /**
+   * If it is false, the copier reads every term itself, without `quick-pass.ts`. The copy is the same.
+   * @internal
+   */
   readonly quickPass?: boolean;
 }
 

@@ -1,8 +1,8 @@
 // Passes over maps and lists of plain data, such as structs, several times as fast as the copier's own loop.
 //
-// The quick pass only confirms that the copier would copy a container as it is. It counts the container's atoms as the
-// copier would, so an exhausted budget throws. Otherwise it never rejects or rewrites anything. It gives up, and
-// then the copier reads that container itself.
+// The quick pass only confirms that the copier would copy a container as it is. It counts the container's
+// atoms as the copier would, so an exhausted budget throws. Otherwise it never rejects or rewrites anything.
+// It gives up, and then the copier reads that container itself.
 //
 // Only these terms are plain, and only in their canonical form:
 //
@@ -37,13 +37,17 @@ interface CopiedAtoms {
 interface Window {
   /** Takes as much of `bytes[start, limit)` as fits. @returns the end of that part */
   fill(bytes: Buffer, start: number, limit: number): number;
-  /** @returns the end of the term at `at` in the window, or `~position` if it has given up at that position */
+  /**
+   * @returns the end of the term at `at` in the window, or `~position` if it has given up at that position
+   */
   skip(at: number, atoms: CopiedAtoms): number;
 }
 
 // All copiers share one window, which is created on first use.
 let window: Window | undefined;
-/** Counts how often the window has been filled, so that a copier can tell whether it still holds its input. */
+/**
+ * Counts how often the window has been filled, so that a copier can tell whether it still holds its input.
+ */
 let fillings = 0;
 /** Set while the window is being read. The callback of `KnownNames` could start another copy then. */
 let isReading = false;
@@ -113,8 +117,8 @@ export class QuickPass {
 }
 
 /**
- * The loop is much faster if V8 knows the address and size of each array, which is why the input is copied into a
- * fixed buffer. The constants are local, because a bundler may turn those of a module into variables.
+ * The loop is much faster if V8 knows the address and size of each array, which is why the input is copied
+ * into a fixed buffer. The constants are local, because a bundler may turn those of a module into variables.
  */
 function createWindow(): Window {
   const WINDOW_BYTES = 64 * 1024;
@@ -127,12 +131,17 @@ function createWindow(): Window {
   const MAX_KEYS = 128;
   const SLOTS = 512;
   const MAX_USED_SLOTS = 384;
-  /** The numbers of maps must not overflow, and clearing `LAST_MAPS` for each window would slow down small terms. */
+  /**
+   * The numbers of maps must not overflow, and clearing `LAST_MAPS` for each window would slow down small
+   * terms.
+   */
   const RENUMBER_AFTER_MAPS = 2 ** 16;
 
   const INPUT = Buffer.alloc(WINDOW_BYTES + PADDING_BYTES);
   const WORDS = new DataView(INPUT.buffer, INPUT.byteOffset, INPUT.length);
-  /** The hash in each slot, or 0. Equal keys get the same slot, however they are encoded. Slot 0 is not used. */
+  /**
+   * The hash in each slot, or 0. Equal keys get the same slot, however they are encoded. Slot 0 is not used.
+   */
   const HASHES = new Int32Array(SLOTS);
   /** The slot of each cached atom that has been counted, and otherwise 0. */
   const CACHED = new Uint16Array(256);
@@ -162,8 +171,8 @@ function createWindow(): Window {
   // Each of the following functions returns the end of what it has read, or `~position` if it gives up.
 
   /**
-   * Reads `count` terms, or that many entries if `map` is the number of a map. The tags are literals, as in the
-   * copier, and each `| 0` lets V8 keep a number in a register.
+   * Reads `count` terms, or that many entries if `map` is the number of a map. The tags are literals, as in
+   * the copier, and each `| 0` lets V8 keep a number in a register.
    */
   function skipTerms(start: number, count: number, depth: number, map: number, atoms: CopiedAtoms): number {
     let at = start | 0;
@@ -308,7 +317,10 @@ function createWindow(): Window {
     return stop;
   }
 
-  /** Sets `lastSlot` to the slot of the name that was hashed last. @returns false if too many slots are in use */
+  /**
+   * Sets `lastSlot` to the slot of the name that was hashed last.
+   * @returns false if too many slots are in use
+   */
   function takeSlot(): boolean {
     const hash = HASH[0]! | 1;
     // The highest nine bits of a hash are its best ones.

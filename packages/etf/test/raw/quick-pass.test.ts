@@ -1,5 +1,5 @@
-// What the quick pass confirms, and how much it reads in vain. The bridge's `quick-readers.test.ts` checks that it
-// never changes a result.
+// What the quick pass confirms, and how much it reads in vain. The bridge's `quick-readers.test.ts` checks
+// that it never changes a result.
 import { atom, TermWriter } from "@isthmus/etf";
 import { FOUND, KnownNames, TermCopier } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
@@ -21,7 +21,10 @@ const stringKeys = (count: number, first = 0): string =>
 const times = (count: number, term: string): string[] => new Array(count).fill(term);
 const ROW = map(["5200 6107", "5201 5200", "77 01 63 6a"]);
 
-/** Copies `{{Term, []}}`. @returns how many of the term's bytes were confirmed, and how many were read in vain */
+/**
+ * Copies `{{Term, []}}`.
+ * @returns how many of the term's bytes were confirmed, and how many were read in vain
+ */
 function copy(term: string, { target = {}, units = 0, copier = new TermCopier({ translate() {} }) } = {}) {
   const bytes = hex(`6801 6802 ${term} 6a`);
   const before = { ...QUICK_PASS_BYTES };
