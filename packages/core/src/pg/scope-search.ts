@@ -3,47 +3,68 @@
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Timer } from "@isthmus/wire";
+import type { Process } from "../process/process.ts";
 import type { CompletePgOptions } from "./options.ts";
-import type { ScopeNode } from "./scope-peers.ts";
+import type { ScopeNode, ScopePeers } from "./scope-peers.ts";
 
 /** A release connects before it starts its scopes, and misses their messages until we have found them. */
 const NEW_NODE = { intervalMs: 100, forMs: 60_000 };
 
-/**
- * @param ask asks a node for the scope, and returns false if that is no longer needed
- * @returns a function that ends the search
- */
+/** @returns a function that ends the search */
 export function searchScope(
   node: ScopeNode,
-  { clock, discoverIntervalMs, hurriesForNewNodes }: CompletePgOptions,
-  ask: (node: Atom) => boolean,
+  process: Process,
+  peers: Pick<ScopePeers, "needsAsking" | "discover">,
+  { scope, clock, discoverIntervalMs, hurriesForNewNodes }: CompletePgOptions,
 ): () => void {
-  const hurried = new Map<Atom, Timer>();
+  /** The function that ends the quick search on each new node. */
+  const hurried = new Map<Atom, () => void>();
 
-  function askNew(name: Atom, leftMs: number): void {
-    hurried.get(name)?.cancel();
-    hurried.delete(name);
-    if (!ask(name) || leftMs <= 0) return;
-    const again = (): void => askNew(name, leftMs - NEW_NODE.intervalMs);
-    hurried.set(name, clock.after(NEW_NODE.intervalMs, again));
+  // A scope answers each question with all its members, so ask again only if the last one has found no scope.
+  function hurry(name: Atom, leftMs: number): void {
+    let isMissing = false;
+    const onDown = (): void => {
+      isMissing = true;
+    };
+    const monitor = process.monitor({ name: scope, node: name }, { onDown });
+    peers.discover(name);
+
+    const look = (): void => {
+      leftMs -= NEW_NODE.intervalMs;
+      if (leftMs < 0 || !peers.needsAsking(name)) stop();
+      else if (isMissing) hurry(name, leftMs);
+      else timer = clock.after(NEW_NODE.intervalMs, look);
+    };
+    const stop = (): void => {
+      timer.cancel();
+      hurried.delete(name);
+      if (process.alive) process.demonitor(monitor);
+    };
+    let timer = clock.after(NEW_NODE.intervalMs, look);
+    hurried.set(name, stop);
   }
 
   function askAll(): Timer {
-    for (const { node: name } of node.nodes()) ask(internWeakly(name));
+    for (const { node: name } of node.nodes()) peers.discover(internWeakly(name));
     return clock.after(discoverIntervalMs, () => {
       timer = askAll();
     });
   }
 
   const stopListening = node.onNodeEvent((event) => {
+    if (event.type !== "up") return;
+    const name = internWeakly(event.node);
+    hurried.get(name)?.();
     // Hidden nodes are clients and shells, of which there can be thousands, and most never start the scope.
-    if (event.type === "up")
-      askNew(internWeakly(event.node), hurriesForNewNodes && !event.hidden ? NEW_NODE.forMs : 0);
+    const isRelease = !event.hidden && node.connection(name)?.peerIsBridge !== true;
+    if (hurriesForNewNodes && isRelease && peers.needsAsking(name)) hurry(name, NEW_NODE.forMs);
+    else peers.discover(name);
   });
   let timer = askAll();
 
   return () => {
     stopListening();
-    for (const one of [timer, ...hurried.values()]) one.cancel();
+    timer.cancel();
+    for (const stop of [...hurried.values()]) stop();
   };
 }

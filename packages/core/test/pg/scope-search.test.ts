@@ -1,30 +1,41 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { startPg } from "../../src/pg/pg-scope.ts";
 import { RIGHT } from "../process/network.ts";
-import { setup } from "./pg-node.ts";
+import { pgNode, setup } from "./pg-node.ts";
 
-/** Connects a node without the scope. The result counts the questions that the node gets in the next seconds. */
+/** Connects a node without the scope. `questionsIn` counts how often it is asked in the next seconds. */
 async function connect({ hidden = false, ...options } = {}) {
-  const { network, right, node, pg } = await setup(options);
-  let questions = 0;
-  right.table.spawn({ name: "pg", onMessage: () => void questions++ });
-  const questionsIn = async (seconds: number): Promise<number> => {
-    await network.settle();
-    questions = 0;
-    for (let ms = 0; ms < seconds * 1000; ms += 100) network.clock.advance(100);
-    await network.settle();
-    return questions;
-  };
+  const all = await setup(options);
+  const { network, node, pg } = all;
   node.up(RIGHT, hidden);
-  return { node, pg, questionsIn };
+  await network.settle();
+
+  const send = vi.spyOn(pg.process, "send");
+  const questionsIn = async (seconds: number): Promise<number> => {
+    send.mockClear();
+    for (let tenths = 0; tenths < seconds * 10; tenths++) {
+      network.clock.advance(100);
+      await network.settle();
+    }
+    return send.mock.calls.length;
+  };
+  return { ...all, questionsIn };
 }
 
 it("asks a new node ten more times a second during its first minute, also if it connects again", async () => {
-  const { node, questionsIn } = await connect();
+  const { network, node, questionsIn } = await connect();
   expect(await questionsIn(1)).toBe(11);
 
   node.up(RIGHT, false);
+  await network.settle();
   expect(await questionsIn(60)).toBe(660);
   expect(await questionsIn(10)).toBe(10);
+});
+
+it("does not hurry a scope that is slow to answer, because each answer has all its members", async () => {
+  const { right, questionsIn } = await connect();
+  right.table.spawn({ name: "pg", onMessage: () => undefined });
+  expect(await questionsIn(5)).toBe(1 + 5);
 });
 
 it.each([
@@ -34,8 +45,13 @@ it.each([
   expect(await (await connect(options)).questionsIn(10)).toBe(questions);
 });
 
-it("asks no more once the scope is closed", async () => {
-  const { pg, questionsIn } = await connect();
-  pg.close();
-  expect(await questionsIn(2)).toBe(0);
+it("asks no more once it has found the scope, or is closed", async () => {
+  const found = await connect();
+  startPg(pgNode(found.right), { clock: found.network.clock });
+  await found.questionsIn(1);
+  expect(await found.questionsIn(2)).toBe(0);
+
+  const closed = await connect();
+  closed.pg.close();
+  expect(await closed.questionsIn(2)).toBe(0);
 });
