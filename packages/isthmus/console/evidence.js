@@ -12,13 +12,14 @@ const MAX_SILENT = 3;
  * @returns {string[]} a summary, and then a sentence for each silent route
  */
 export function describeEvidence(evidence, where) {
-  const { seconds, calls, successes, cancelled, messages, slowest, silent } = evidence;
+  const { seconds, calls, successes, cancelled, inFlight, messages, slowest, silent } = evidence;
   const period = seconds >= 55 ? "the last minute" : `the last ${Math.max(1, seconds)} s`;
   const summary = [
     calls > 0
       ? `In ${period}, ${where} had ${counted(calls, "call")}, and ${percent(successes / calls)} succeeded.`
-      : `In ${period}, ${where} had no ${cancelled > 0 ? "finished calls" : messages > 0 ? "calls" : "traffic"}.`,
+      : `In ${period}, ${where} had no ${cancelled + inFlight > 0 ? "finished calls" : messages > 0 ? "calls" : "traffic"}.`,
     cancelled > 0 && `Callers cancelled ${counted(cancelled, "other call")}.`,
+    calls === 0 && inFlight > 0 && `Callers are waiting for ${counted(inFlight, "answer")}.`,
     calls === 0 && messages > 0 && `${counted(messages, "one-way message")} crossed.`,
     slowest && `The slowest route is ${named(slowest)}, with a mean of ${duration(slowest.ms)}.`,
   ];

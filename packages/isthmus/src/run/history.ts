@@ -40,6 +40,8 @@ interface Tracked extends Pick<Problem, "cluster" | "secondsAgo"> {
   readonly record: RecordedProblem;
   readonly routes: readonly string[];
   readonly isFromStart: boolean;
+  /** How many calls and messages had succeeded on its routes when it began. */
+  readonly successes: number;
 }
 
 export interface HistoryOptions {
@@ -125,7 +127,7 @@ export class History {
 
     const recent = { ...this.#conditions(), traffic: undefined, problems: [], ended: [] };
     const problems = listProblems([reportOf({ ...status, problems: [], recent })]);
-    this.#track(problems, now);
+    this.#track(problems, bridge, now);
 
     if (bridge !== undefined && this.#startingSince !== undefined) {
       const works = readiness.ready && servedRoutes(bridge).length === bridge.targets.length;
@@ -135,8 +137,13 @@ export class History {
     return status;
   }
 
-  #track(problems: readonly Problem[], now: number): void {
+  #track(problems: readonly Problem[], bridge: BridgeStatus | undefined, now: number): void {
     const before = this.#tracked;
+    const successesOf = (routes: readonly string[]): number => {
+      const own = new Set(routes);
+      const traffic = own.size === 0 ? [] : (bridge?.traffic ?? []);
+      return sum(traffic.map((one) => (one.successful && own.has(keyOf(one)) ? one.successful : 0)));
+    };
     const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
     this.#tracked = new Map(
       listed.map((problem) => {
@@ -146,16 +153,17 @@ export class History {
         const known = earlier && isSerious(earlier.record) === isSerious(problem) ? earlier : undefined;
         const record = recordOf(problem, id, known?.record.since ?? this.#sampledAt);
         const isFromStart = known?.isFromStart ?? this.#startingSince !== undefined;
-        return [
-          id,
-          { record, cluster, secondsAgo, routes: [...outages, ...degraded].map(keyOf), isFromStart },
-        ];
+        const routes = [...outages, ...degraded].map(keyOf);
+        const successes = known?.successes ?? successesOf(routes);
+        return [id, { record, cluster, secondsAgo, routes, isFromStart, successes }];
       }),
     );
 
     const lasting = [...this.#tracked.values()].filter(({ record }) => isSerious(record));
     const ended = [...before.values()]
       .filter((one) => isSerious(one.record) && !one.isFromStart && hasEnded(one, lasting))
+      // Failures expire one by one, so too few may be left although no call has succeeded.
+      .filter((one) => !isAboutCalls(one) || successesOf(one.routes) > one.successes)
       .map(({ record }) => ({ at: now, record: { ...record, until: this.#sampledAt } }));
     // With too many problems, or with no bridge, one that is no longer listed may well go on.
     const isCertain = lasting.length < MAX_PROBLEMS && this.#startingSince === undefined;
@@ -182,6 +190,10 @@ function hasEnded(
       other.routes.some((route) => own.has(route))
     );
   });
+}
+
+function isAboutCalls({ secondsAgo, routes }: Tracked): boolean {
+  return secondsAgo !== undefined && routes.length > 0;
 }
 
 function isUnreachable({ code }: RecordedProblem): boolean {

@@ -78,6 +78,7 @@ export class TrafficHistory {
       calls: total("successes") + Math.max(0, total("failures") - total("cancelled")),
       successes: total("successes"),
       cancelled: total("cancelled"),
+      inFlight: sum(bridge.targets.flatMap(({ nodes }) => nodes.map(({ inFlight }) => inFlight))),
       messages: total("messages"),
       slowest: means.sort((a, b) => b.ms - a.ms)[0],
       silent: silent.map(({ from, to, name, since }) => {

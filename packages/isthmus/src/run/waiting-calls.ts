@@ -11,11 +11,14 @@ const WATCHED_MS = 9000;
 /** The calls in flight must be more than the function finishes in this time. */
 const BACKLOG_MS = 2000;
 const MAX_FUNCTIONS = 20;
+/** After this time, a steady backlog counts as usual, as when a queue's consumers wait all night. */
+const NEW_USUAL_MS = 3_600_000;
 
 interface Sample {
   readonly at: number;
   readonly inFlight: number;
   readonly ended: number;
+  readonly crowdedSince: number;
 }
 
 export class WaitingWatch {
@@ -25,10 +28,7 @@ export class WaitingWatch {
   sample({ targets, traffic, durationBounds }: BridgeStatus, at: number): WaitingCalls[] {
     const before = this.#samples;
     this.#samples = new Map();
-    // A pattern may also cover long polls.
-    const crowded = targets.filter(
-      ({ name, nodes }) => !name.includes("*") && sum(nodes.map(({ inFlight }) => inFlight)) >= MIN_CALLS,
-    );
+    const crowded = targets.filter(({ nodes }) => sum(nodes.map(({ inFlight }) => inFlight)) >= MIN_CALLS);
     if (crowded.length === 0) return [];
 
     const counters = new Map(traffic.map((one) => [keyOf(one), one]));
@@ -37,17 +37,17 @@ export class WaitingWatch {
       const own = counters.get(key);
       if (own === undefined || own.hasStreams || !isUsuallyFast(own, durationBounds)) return [];
 
+      const samples = before.get(key) ?? [];
       const now = {
         at,
+        crowdedSince: samples[0]?.crowdedSince ?? at,
         inFlight: sum(nodes.map(({ inFlight }) => inFlight)),
         ended: sum(own.durations) + own.failures,
       };
-      const samples = before.get(key) ?? [];
       this.#samples.set(key, [...samples.slice(-2), now]);
       const then = samples.findLast((one) => at - one.at >= WATCHED_MS);
-      if (then === undefined) return [];
-      const finished = ((now.ended - then.ended) * BACKLOG_MS) / (at - then.at);
-      if (Math.min(then.inFlight, now.inFlight) <= finished) return [];
+      const mayBeLongPolls = name.includes("*") || at - now.crowdedSince >= NEW_USUAL_MS;
+      if (then === undefined || !(mayBeLongPolls ? pilesUp(then, now) : hasBacklog(then, now))) return [];
 
       const busiest = nodes.filter(({ inFlight }) => inFlight > 0).sort((a, b) => b.inFlight - a.inFlight);
       return {
@@ -60,6 +60,16 @@ export class WaitingWatch {
     });
     return waiting.slice(0, MAX_FUNCTIONS);
   }
+}
+
+function hasBacklog(then: Sample, now: Sample): boolean {
+  const finished = ((now.ended - then.ended) * BACKLOG_MS) / (now.at - then.at);
+  return Math.min(then.inFlight, now.inFlight) > finished;
+}
+
+/** Long polls keep their number, whereas the calls to a function that hangs become more, and none ends. */
+function pilesUp(then: Sample, now: Sample): boolean {
+  return now.ended === then.ended && now.inFlight >= then.inFlight + MIN_CALLS;
 }
 
 function isUsuallyFast({ durations }: TrafficStatus, bounds: readonly number[]): boolean {

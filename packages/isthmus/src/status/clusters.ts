@@ -18,6 +18,15 @@ const REASONS: readonly string[] = [
   "discovery_fails",
 ] satisfies Code[];
 
+/** The reasons for a lost trunk that do not mean that the other site's bridge has stopped. */
+const TRUNK_FAILURES: ReadonlySet<string | undefined> = new Set([
+  "TRUNK_SILENT",
+  "TRUNK_GRACE_OVER",
+  "TRUNK_AUTHENTICATION",
+  "TRUNK_VERSION",
+  "TRUNK_DENIED",
+]);
+
 /** A cluster of clients may be empty, but one at another site always has that site's bridge. */
 export function isUnreachable({ clients, port, connected }: ClusterStatus): boolean {
   return !(clients && port !== undefined) && connected.every(({ silent }) => silent);
@@ -141,7 +150,12 @@ function lostCallers(
   const routes = routeNodes(bridge.targets.filter(({ from }) => from === cluster.id));
   if (routes.length === 0) return [];
 
-  const isRunning = cluster.connected.length > 0 || failuresOf(cluster).some((node) => !hasStopped(node));
+  const isRunning =
+    cluster.connected.length > 0 ||
+    failuresOf(cluster).some((node) => !hasStopped(node)) ||
+    bridge.sites.some(
+      ({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code),
+    );
   const down = isRunning && !bridge.pool?.held ? routes.filter((one) => !elsewhere.has(keyOf(one))) : [];
   const names = [...new Set(routes.map(({ name }) => name))];
   const title = `${cluster.id} cannot call ${subjectOf(names)} through this bridge.`;

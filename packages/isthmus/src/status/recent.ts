@@ -62,6 +62,7 @@ export function poolEvidence(all: readonly Evidence[]): Evidence {
     calls: total(({ calls }) => calls),
     successes: total(({ successes }) => successes),
     cancelled: total(({ cancelled }) => cancelled),
+    inFlight: total(({ inFlight }) => inFlight),
     messages: total(({ messages }) => messages),
     slowest: all.flatMap(({ slowest }) => slowest ?? []).sort((a, b) => b.ms - a.ms)[0],
     silent: silent.filter((route, at) => silent.findIndex((one) => keyOf(one) === keyOf(route)) === at),

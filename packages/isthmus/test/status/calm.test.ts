@@ -1,9 +1,9 @@
 // A false alarm teaches people to look away. These scenes must show no outage and no warning at any moment,
 // and their summary must state only what the bridge has seen.
 import { describe, expect, it } from "vitest";
-import { OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
 import { stateOf } from "../../console/words.js";
-import { changed, type Scene, startScene } from "./scene.ts";
+import { changed, FUNCTIONS, type Scene, startScene } from "./scene.ts";
 
 const LONG = { tags: ["long"] };
 
@@ -67,6 +67,13 @@ describe("no alarm comes from", LONG, () => {
     await calmlyDuring(scene, 10, () => undefined);
   });
 
+  it("long polls under a pattern whose other functions are fast, but not called at night", async () => {
+    await using scene = await startScene({ routes: [{ ...FUNCTIONS[0], function: "api:*" }] });
+    await scene.during(10, () => scene.call(0));
+    scene.work.fill(hangs);
+    await calmlyDuring(scene, 30, (at) => at < 8 && scene.call(0, { timeoutMs: 600_000 }));
+  });
+
   it("a rolling deployment", async () => {
     await using scene = await startScene();
     for (const node of [0, 1, 2]) {
@@ -94,6 +101,17 @@ describe("a problem is not listed as ended", LONG, () => {
 
     for (let i = 0; i < 4; i++) await scene.pass(5000);
     expect(scene.overview()).toMatchObject({ problems: [], ended: [] });
+  });
+
+  it("if its rare failures expire one by one", async () => {
+    await using scene = await startScene();
+    await scene.during(2);
+    scene.work.fill(raises);
+    await scene.during(50, (at) => at % 20 === 0 && scene.call(0));
+    scene.expectShown("outage", /api:f0\/0/);
+
+    for (let i = 0; i < 62; i++) await scene.pass(5000);
+    expect(scene.overview().ended).toEqual([]);
   });
 
   it("if the bridge has started with it", async () => {

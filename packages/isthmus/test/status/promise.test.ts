@@ -71,6 +71,28 @@ describe("calls", LONG, () => {
     scene.expectShown("warning", /api:f0\/0 has become slow, or hangs/, /waiting on billing/);
   });
 
+  it("show when all that a pattern exports hang, and count as traffic", async () => {
+    await using scene = await startHealthy({ routes: [{ ...FUNCTIONS[0], function: "api:*" }] });
+    scene.work.fill(hangs);
+    await scene.during(28, () => scene.call(0, { timeoutMs: 600_000 }));
+    scene.expectShown("warning", /has become slow, or hangs/);
+
+    await scene.during(45, () => scene.call(0, { timeoutMs: 600_000 }));
+    scene.expectShown("warning", /had no finished calls. Callers are waiting for \d+ answers/);
+  });
+
+  it.each([
+    ["TRUNK_GRACE_OVER", "outage"],
+    ["TRUNK_CLOSED", "warning"],
+  ] as const)("that come from a site whose trunk has ended with %s are an %s", async (code, level) => {
+    await using scene = await startHealthy();
+    const lost = changed("shop", () => ({ site: "north", connected: [], topologies: [] }));
+    const trunk = { peer: "north", link: "shop billing", state: "down", lastReason: { code, message: "" } };
+    scene.edit = (bridge) => ({ ...lost(bridge), sites: [trunk] });
+    await scene.during(6);
+    scene.expectShown(level, /The trunk to the site north/);
+  });
+
   it("show when a server hangs whose callers never give up", async () => {
     await using scene = await startScene({
       routes: [{ from: "shop", to: "billing", name: "orders", nodes: ["billing0@billing"] }],
@@ -193,7 +215,9 @@ describe("broadcasts", LONG, () => {
 
   it("show when a limit leaves members of a group out", async () => {
     await using scene = await startScene({ groups: [{ ...PUB_SUB, maxMembers: 1 }] });
-    for (const node of ["shop1", "billing0", "billing1"]) scene.runPubSub(node);
+    for (const node of ["shop1", "billing0"]) scene.runPubSub(node);
+    await scene.during(1);
+    scene.runPubSub("billing1");
     await scene.during(6);
     scene.expectShown("warning", /limit leaves members of Shop.PubSub out/);
 
