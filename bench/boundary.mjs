@@ -1,6 +1,6 @@
-// Measures the cost of the strict boundary against the standard one, or with --untrusted that of an untrusted caller against strict.
-// With --checkout, it compares the standard boundary of another built checkout with ours instead.
-// With both, it compares the untrusted callers of the two checkouts.
+// Measures the cost of the strict boundary against the standard one, or with --untrusted that of an untrusted
+// caller against strict. With --checkout, it compares the standard boundary of another built checkout with
+// ours instead. With both, it compares the untrusted callers of the two checkouts.
 //
 //   node bench/boundary.mjs [--untrusted] [--checkout DIR] [--only call,broadcasts] [--rounds 3] [--ms 1000]
 import { beam, bridge, cluster, compare, options, print, RECOMMENDED, ROWS } from "./measure.mjs";

@@ -1,5 +1,5 @@
-// Measures the cost of crossing a bridge, compared with relays written in Erlang and with a direct connection.
-// With --checkout, it measures the bridges of one or two built checkouts instead.
+// Measures the cost of crossing a bridge, compared with relays written in Erlang and with a direct
+// connection. With --checkout, it measures the bridges of one or two built checkouts instead.
 //
 //   node bench/bridge.mjs [--checkout DIR [--checkout DIR]] [--only messages,call] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
@@ -56,7 +56,9 @@ async function relayTcp() {
   };
 }
 
-/** A plain TCP proxy. It registers under the name of the node behind it, so that node needs a separate epmd. */
+/**
+ * A plain TCP proxy. It registers under the name of the node behind it, so that node needs a separate epmd.
+ */
 async function bytes() {
   const { port: epmdPort } = await startEpmdServer({ port: 0 });
   await beam("sink", "a3", "cookie_a", { flags: ["-hidden"], epmdPort });

@@ -1,5 +1,5 @@
-// Measures what users run: the standalone binary with the starter's file, called through Isthmus.Pool. It prints how many
-// calls and casts of several sizes the bridge carries per second of CPU time, and its memory.
+// Measures what users run: the standalone binary with the starter's file, called through Isthmus.Pool. It
+// prints how many calls and casts of several sizes the bridge carries per second of CPU time, and its memory.
 //
 //   node bench/capacity.mjs [--rounds 3] [--ms 1000]
 import { execFileSync } from "node:child_process";
@@ -11,7 +11,9 @@ import { cpuOf, folder, HOST, memoryMib, need, print, start, turns } from "./mea
 import { freePort } from "./pool-scene.mjs";
 import { spread, table } from "./table.mjs";
 
-/** Each request, and how many are in flight. With few callers, the bridge wakes up for almost every signal. */
+/**
+ * Each request, and how many are in flight. With few callers, the bridge wakes up for almost every signal.
+ */
 const REQUESTS = {
   "1 Ecto row": ["rows 1", 1000],
   "4 Ecto rows": ["rows 4", 1000],

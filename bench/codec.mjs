@@ -17,7 +17,10 @@ const TERMS = {
   bytes: "binary, 1 MiB",
 };
 
-/** Each loader returns `encode`, `decode` and `value`, which converts a BEAM's bytes into the codec's own input. */
+/**
+ * Each loader returns `encode`, `decode` and `value`, which converts a BEAM's bytes into the codec's own
+ * input.
+ */
 const CODECS = {
   Isthmus: async () => {
     const { decode, encode } = await import("@isthmus/etf");
@@ -70,7 +73,10 @@ async function compareCodecs() {
   print(table(["operations per second", ...Object.keys(CODECS), "BEAM"], rows));
 }
 
-/** Reads commands such as "encode FILE MILLISECONDS", and prints the number of operations and the microseconds they took. */
+/**
+ * Reads commands such as "encode FILE MILLISECONDS", and prints the number of operations and the microseconds
+ * they took.
+ */
 async function run({ decode, encode, value }) {
   console.log("= ready");
   for await (const line of createInterface({ input: process.stdin })) {

@@ -1,8 +1,9 @@
-// Measures how much a misbehaving node delays other nodes. Ten nodes make 1,000 calls a second to a service, directly, through
-// a bridge, or through two bridges and a trunk. The table shows the slowest call and the number of failed calls.
-// "BEAM blocked" is the slowest call on a separate connection, which shows that the service's own VM was unresponsive.
-// --details adds the 99th percentile, the bridge's memory, the number of broken links and monitors, and the number of new atoms.
-// Give --checkout twice to compare two built checkouts.
+// Measures how much a misbehaving node delays other nodes. Ten nodes make 1,000 calls a second to a service,
+// directly, through a bridge, or through two bridges and a trunk. The table shows the slowest call and the
+// number of failed calls. "BEAM blocked" is the slowest call on a separate connection, which shows that the
+// service's own VM was unresponsive. --details adds the 99th percentile, the bridge's memory, the number of
+// broken links and monitors, and the number of new atoms. Give --checkout twice to compare two built
+// checkouts.
 //
 //   node bench/fairness.mjs [--checkout DIR]... [--ways plain,bridge,trunk] [--only "is frozen,floods"] [--seconds 15] [--rounds 1] [--details]
 import { execFileSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Compares a function call through a strict bridge with the same function as JSON over HTTP, both direct and through nginx.
-// The CPU time of all processes counts. README.md says how to get the libraries.
+// Compares a function call through a strict bridge with the same function as JSON over HTTP, both direct and
+// through nginx. The CPU time of all processes counts. README.md says how to get the libraries.
 //
 //   ERL_LIBS=FOLDER UNDICI=FOLDER node bench/http.mjs [--only Elixir,Node.js] [--rounds 3] [--ms 1000]
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Shared code of the benchmarks. It pins programs to cores, and measures the compared programs (the subjects) in alternating rounds.
+// Shared code of the benchmarks. It pins programs to cores, and measures the compared programs (the subjects)
+// in alternating rounds.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
@@ -101,7 +102,10 @@ export async function start(core, ready, command, args, epmdPort = epmd.port) {
   };
 }
 
-/** Starts a BEAM in one of the roles of isthmus_bench.erl. Source and sink share core 0, and the measured program has core 1. */
+/**
+ * Starts a BEAM in one of the roles of isthmus_bench.erl. Source and sink share core 0, and the measured
+ * program has core 1.
+ */
 export function beam(role, name, cookie, { core = 0, flags = [], args = [], epmdPort } = {}) {
   const node = ["-name", `${name}@${HOST}`, "-setcookie", cookie, "-start_epmd", "false"];
   const loopback = ["-kernel", "inet_dist_use_interface", "{127,0,0,1}"];
@@ -158,7 +162,10 @@ export function cpuOf(pids) {
   return ns / 1000;
 }
 
-/** Measures a subject once. `source` sends to the nodes in `way`, and the CPU time of the processes in `pids` is counted. */
+/**
+ * Measures a subject once. `source` sends to the nodes in `way`, and the CPU time of the processes in `pids`
+ * is counted.
+ */
 export async function measure(source, { way, pids }, command, ms) {
   const before = pids && cpuOf(pids);
   const [kind, ...args] = command.split(" ");
@@ -200,7 +207,10 @@ const FIGURES = {
   "CPU time each, µs": ({ count, cpu }) => cpu && cpu / count,
 };
 
-/** V8 has compiled a bridge's hot code after about this many operations. Large messages would take too long to get there. */
+/**
+ * V8 has compiled a bridge's hot code after about this many operations. Large messages would take too long to
+ * get there.
+ */
 const WARM = { operations: 12_000, maxMs: 5000 };
 
 async function warmUp(subject, run) {
@@ -223,7 +233,9 @@ export async function turns(subjects, run) {
   return found;
 }
 
-/** A table with a column for each subject. With `isRatio`, the last column divides the second by the first. */
+/**
+ * A table with a column for each subject. With `isRatio`, the last column divides the second by the first.
+ */
 export async function compare(source, subjects, rows, isRatio = options.checkout?.length === 2) {
   const lines = [];
   for (const { way } of subjects) await source.ask(`up ${way} 0`);

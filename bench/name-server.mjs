@@ -29,7 +29,8 @@ export class NameServer {
       labels.push(query.toString("latin1", at + 1, at + 1 + query[at]));
     const found = this.hosts[labels.join(".").toLowerCase()];
     const isAsked = found !== undefined && query.readUInt16BE(at + 1) === A;
-    // The response repeats the question, and adds one record that points to its name, with class IN and a TTL of 0.
+    // The response repeats the question, and adds one record that points to its name, with class IN and a TTL
+    // of 0.
     const question = Buffer.from(query.subarray(0, at + 5));
     question.writeUInt16BE(found === undefined ? NO_SUCH_NAME : FOUND, 2);
     for (const [i, count] of [1, isAsked ? 1 : 0, 0, 0].entries()) question.writeUInt16BE(count, 4 + 2 * i);

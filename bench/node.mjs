@@ -1,5 +1,5 @@
-// Compares nodes that exchange messages with a BEAM: @isthmus/core, another BEAM, C with erl_interface, and Java with JInterface.
-// Each node decodes every term and encodes it again.
+// Compares nodes that exchange messages with a BEAM: @isthmus/core, another BEAM, C with erl_interface, and
+// Java with JInterface. Each node decodes every term and encodes it again.
 //
 //   node bench/node.mjs [--only messages,ask] [--rounds 3] [--ms 1000]
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// The setup for bench/pool.mjs: two BEAM nodes, each bridge in its own OS process, and proxies that add network latency.
+// The setup for bench/pool.mjs: two BEAM nodes, each bridge in its own OS process, and proxies that add
+// network latency.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -50,8 +51,8 @@ export async function freePort() {
 }
 
 /**
- * A TCP proxy that adds a round-trip time, and carries at most `bitsPerSecond` in each direction. While a connection's
- * `until` is in the future, it holds back all its bytes.
+ * A TCP proxy that adds a round-trip time, and carries at most `bitsPerSecond` in each direction. While a
+ * connection's `until` is in the future, it holds back all its bytes.
  */
 async function delayed(port, rttMs, bitsPerSecond = Infinity) {
   const connections = new Set();
@@ -176,7 +177,8 @@ async function bridgeOf(name, configuration, checkout = path("")) {
 
 /**
  * Starts the callers' node `shop`, the server's node `billing`, and `size` bridges between them.
- * @param rttMs the round-trip time between a bridge and each node, and on a trunk. Leave it out for direct connections.
+ * @param rttMs the round-trip time between a bridge and each node, and on a trunk. Leave it out for direct
+ * connections.
  * @param sites whether each node has its own pool, with trunks between them
  * @param ttlSeconds makes the bridges share a lease in PostgreSQL instead of forming a pool
  * @param servers the number of nodes in billing

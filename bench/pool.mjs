@@ -1,11 +1,13 @@
-// Measures what callers see while the bridges of a pool are upgraded, crash or freeze, and how much CPU time a pool needs.
-// It also measures takeovers with a lease in a real PostgreSQL. Build first. The nodes run on the `erl` in PATH.
+// Measures what callers see while the bridges of a pool are upgraded, crash or freeze, and how much CPU time
+// a pool needs. It also measures takeovers with a lease in a real PostgreSQL. Build first. The nodes run on
+// the `erl` in PATH.
 //
 //   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--from CHECKOUT] [--write]
 //
 // --write replaces the measured rows in bench/results.md.
 // --from names a built checkout of an earlier release. The bridges run its code until they are restarted.
-// --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone hides races.
+// --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone
+// hides races.
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -70,7 +72,10 @@ async function scaleDown({ bridges }) {
   await Promise.all(bridges.slice(1).map(stop));
 }
 
-/** Sends an OS signal to the bridge that announces the groups, and waits until the callers no longer list that bridge. */
+/**
+ * Sends an OS signal to the bridge that announces the groups, and waits until the callers no longer list that
+ * bridge.
+ */
 const disturb =
   (signal) =>
   async ({ shop, bridges, listed }) => {
@@ -108,7 +113,10 @@ async function rollOutTypo(scene) {
   return `the rollout ended after ${replaced} of 3 bridges; ${result}`;
 }
 
-/** The first new bridge has a typo. The server is then away for two seconds, and the rollout goes on if it can. */
+/**
+ * The first new bridge has a typo. The server is then away for two seconds, and the rollout goes on if it
+ * can.
+ */
 async function restartWhileHeld(scene) {
   const { bridges, billing, listed } = scene;
   const [bridge] = bridges;
@@ -273,7 +281,10 @@ const postgresDown =
   };
 
 const LEASE = { size: 2, ttlSeconds: 3, rttMs: undefined };
-/** Each row has a title, a measurement and the options for `startScene`, which are `null` if the measurement calls it itself. */
+/**
+ * Each row has a title, a measurement and the options for `startScene`, which are `null` if the measurement
+ * calls it itself.
+ */
 const ROWS = {
   upgrade: ["rolling upgrade, 100 calls a second", calls(100, upgrade)],
   "upgrade-2000": ["rolling upgrade, 2,000 calls a second", calls(2000, upgrade)],

@@ -1,4 +1,5 @@
-// Measures how long `isthmus check` and a reload take with a large configuration, and the slowest call during the reload.
+// Measures how long `isthmus check` and a reload take with a large configuration, and the slowest call during
+// the reload.
 //
 //   node bench/reload.mjs [--checkout DIR] [--only 1000] [--rounds 3]
 import { execFile } from "node:child_process";
@@ -14,8 +15,8 @@ import { spread, table } from "./table.mjs";
 const COMMAND = await packed("bin/isthmus.js", options.checkout?.[0]);
 
 /**
- * Writes `count` routes and a rule for each. A rule that matches no route would measure its warning instead. Each `version` has
- * other names, so that a reload cannot reuse anything.
+ * Writes `count` routes and a rule for each. A rule that matches no route would measure its warning instead.
+ * Each `version` has other names, so that a reload cannot reuse anything.
  */
 function write(file, name, count, version) {
   const times = (line) => Array.from({ length: count }, (_, i) => line(`Billing.V${version}.Tenant${i}`));

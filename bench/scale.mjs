@@ -1,5 +1,6 @@
-// Measures how the bridge's CPU time per message grows with the number of routes, clusters, nodes and so on. The peers are BEAM
-// nodes, except where many are needed, which are nodes of @isthmus/core. With two checkouts, each cell divides the second by the first.
+// Measures how the bridge's CPU time per message grows with the number of routes, clusters, nodes and so on.
+// The peers are BEAM nodes, except where many are needed, which are nodes of @isthmus/core. With two
+// checkouts, each cell divides the second by the first.
 //
 //   node bench/scale.mjs [--checkout DIR [--checkout DIR]] [--only routes,nodes,clusters,members,keys,pids] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
@@ -141,7 +142,9 @@ async function scale() {
   print(table([`CPU time of the bridge, ${unit}`, "", "", "", ""], lines));
 }
 
-/** Runs many nodes in one process. Each line of input says how many calls to keep in flight, and for how long. */
+/**
+ * Runs many nodes in one process. Each line of input says how many calls to keep in flight, and for how long.
+ */
 async function nodes(list) {
   const request = Buffer.alloc(64);
   let onAnswer;

@@ -1,6 +1,7 @@
-// Compares how Isthmus, HAProxy and plain :erpc spread calls when a service is sick. Sixty calls a second arrive at
-// random moments, and go through three bridges or proxies to three nodes, which then run at half of their capacity.
-// The nodes mostly wait, so the columns of a row run at the same time, each with nodes of its own.
+// Compares how Isthmus, HAProxy and plain :erpc spread calls when a service is sick. Sixty calls a second
+// arrive at random moments, and go through three bridges or proxies to three nodes, which then run at half of
+// their capacity. The nodes mostly wait, so the columns of a row run at the same time, each with nodes of its
+// own.
 //
 //   node bench/service.mjs [--checkout DIR]... [--only stuck,slow]
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,5 @@
-// Runs `isthmus run` for soak.mjs. When run as root, the bridge gets a small disk for its log and its own DNS server.
+// Runs `isthmus run` for soak.mjs. When run as root, the bridge gets a small disk for its log and its own DNS
+// server.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -66,7 +67,10 @@ export class SoakBridge {
     }
   }
 
-  /** Returns the bridge's resource usage and status. With `collect`, the heap is measured after a garbage collection. */
+  /**
+   * Returns the bridge's resource usage and status. With `collect`, the heap is measured after a garbage
+   * collection.
+   */
   async sample(collect) {
     this.child.send({ collect });
     const [{ heap }] = await once(this.child, "message");

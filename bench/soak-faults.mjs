@@ -1,4 +1,5 @@
-// The faults that soak.mjs injects into the nodes and the bridge. Each fault is over when its function returns.
+// The faults that soak.mjs injects into the nodes and the bridge. Each fault is over when its function
+// returns.
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -87,7 +88,10 @@ function numbers(seed) {
   };
 }
 
-/** @returns a function that injects the next fault. Every fault occurs once, in random order, before any is repeated. */
+/**
+ * @returns a function that injects the next fault. Every fault occurs once, in random order, before any is
+ * repeated.
+ */
 export function randomFaults(seed, nodes, bridge) {
   const random = numbers(seed);
   const pick = (list) => list.splice(Math.floor(random() * list.length), 1)[0];

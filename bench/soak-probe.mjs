@@ -1,4 +1,5 @@
-// soak.mjs preloads this file into the bridge. It answers each IPC message with the size of the heap, including buffers.
+// soak.mjs preloads this file into the bridge. It answers each IPC message with the size of the heap,
+// including buffers.
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Takes the lowest of ten readings after garbage collection, so that messages in transit do not count. */

@@ -1,11 +1,11 @@
-// A soak test of one bridge between two clusters of two BEAM nodes. It runs the load of test/faults in both directions and injects
-// the faults of soak-faults.mjs. At the end it reports whether memory or open files grew, and whether any message was lost
-// without notice, duplicated or reordered, or any call hung.
+// A soak test of one bridge between two clusters of two BEAM nodes. It runs the load of test/faults in both
+// directions and injects the faults of soak-faults.mjs. At the end it reports whether memory or open files
+// grew, and whether any message was lost without notice, duplicated or reordered, or any call hung.
 //
 //   node bench/soak.mjs [--minutes 30] [--interval 1000] [--fault-every 60] [--sample-every 30] [--seed 1]
-// --fault-every and --sample-every are in seconds. --interval is the pause of each of the 136 clients, in milliseconds.
-// Build first. It needs erl, erlc and epmd in PATH. If ISTHMUS_OTP_27 is set, cluster b runs on that installation.
-// The full disk and the DNS outage need root. The exit status is 1 if the test fails.
+// --fault-every and --sample-every are in seconds. --interval is the pause of each of the 136 clients, in
+// milliseconds. Build first. It needs erl, erlc and epmd in PATH. If ISTHMUS_OTP_27 is set, cluster b runs on
+// that installation. The full disk and the DNS outage need root. The exit status is 1 if the test fails.
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -178,7 +178,10 @@ function lineOf({ at, rss, heap, collected, files, identities, relations, perSec
   return cells.map(([cell, width]) => String(cell).padStart(width)).join(" ");
 }
 
-/** Waits until every client has made progress. Without this check, a stuck client would pass, because it reports no errors. */
+/**
+ * Waits until every client has made progress. Without this check, a stuck client would pass, because it
+ * reports no errors.
+ */
 async function goingOn(nodes) {
   for (const node of nodes) {
     const before = await node.ask("progress");
@@ -232,7 +235,8 @@ async function verdict(nodes, samples, first, last) {
   for (const node of nodes) {
     for (const note of Object.values(await node.ask("wrong"))) console.log(`${node.id}: ${note}`);
   }
-  // Compare the means of whole quarters, so that the timing of one garbage collection cannot decide the result.
+  // Compare the means of whole quarters, so that the timing of one garbage collection cannot decide the
+  // result.
   const part = Math.floor(samples.length / 4);
   const mean = (of) => of.reduce((total, { rss }) => total + rss, 0) / of.length;
   const growth = mean(samples.slice(-part)) / mean(samples.slice(part, 2 * part)) - 1;

@@ -1,4 +1,5 @@
-// Formats results as Markdown tables, and reports how much CPU time other programs used during the measurement.
+// Formats results as Markdown tables, and reports how much CPU time other programs used during the
+// measurement.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 
 /** Formats values as "median (lowest–highest)", or as a dash if they were not measured. */
@@ -25,8 +26,8 @@ export function table(head, rows) {
 }
 
 /**
- * Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. The line from {@link method} is printed
- * instead of written, because it is meant for whoever runs the benchmark.
+ * Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. The line from
+ * {@link method} is printed instead of written, because it is meant for whoever runs the benchmark.
  */
 export function writeTable(page, marker, output) {
   const [text, remark] = output.split(/\n\n(?=Measured )/);
@@ -49,7 +50,10 @@ export function method(rounds) {
   return `Measured ${Number(rounds) === 1 ? "once" : `in ${rounds} rounds`}; ${disturbance()}`;
 }
 
-/** The machine's total CPU time and the part used by other programs (not this process or its children), in hundredths of a second. */
+/**
+ * The machine's total CPU time and the part used by other programs (not this process or its children), in
+ * hundredths of a second.
+ */
 function usage() {
   const times = /^cpu +(.*)/.exec(readFileSync("/proc/stat", "latin1"))[1].split(" ").slice(0, 8).map(Number);
   const all = times.reduce((sum, time) => sum + time);

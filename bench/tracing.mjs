@@ -1,5 +1,6 @@
 // Measures the cost of tracing, with bridges that sample no calls, 1 % of the calls and all calls.
-// A collector in this process receives the spans. --checkout adds a column for the bridge of another built checkout.
+// A collector in this process receives the spans. --checkout adds a column for the bridge of another built
+// checkout.
 //
 //   node bench/tracing.mjs [--checkout DIR] [--only call,callers] [--rounds 3] [--ms 1000]
 import { once } from "node:events";

@@ -1,5 +1,5 @@
-// Measures the cost of a trunk, by sending the same messages through one bridge and through two bridges with a trunk.
-// With two checkouts, it compares their trunks instead. Add --tls to compare them over TLS.
+// Measures the cost of a trunk, by sending the same messages through one bridge and through two bridges with
+// a trunk. With two checkouts, it compares their trunks instead. Add --tls to compare them over TLS.
 //
 //   node bench/trunk.mjs [--only messages,call] [--rounds 3] [--ms 1000] [--checkout ../before --checkout . [--tls]]
 import { execFileSync } from "node:child_process";
@@ -64,7 +64,8 @@ const subjects = await Promise.all(
     twoBridges("two bridges and a TLS trunk", 1, true),
   ],
 );
-// Warm up first. V8 optimizes only code that runs often, so a few seconds of single calls or large messages would measure cold code.
+// Warm up first. V8 optimizes only code that runs often, so a few seconds of single calls or large messages
+// would measure cold code.
 for (const subject of subjects) {
   await source.ask(`up ${subject.way} 0`);
   for (const command of [callers.command, "messages 140000"]) await measure(source, subject, command, 8000);

@@ -191,7 +191,10 @@ class Program {
     Object.assign(this, { command, args, options });
   }
 
-  /** @returns a promise that resolves when the program prints "ready", or undefined if its output is redirected */
+  /**
+   * @returns a promise that resolves when the program prints "ready", or undefined if its output is
+   * redirected
+   */
   start() {
     const child = spawn(this.command, this.args, {
       stdio: ["pipe", "pipe", "inherit"],

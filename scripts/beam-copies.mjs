@@ -1,4 +1,5 @@
-// Writes the single-file copies of the BEAM helpers in deploy/, for users who copy a file instead of adding the Mix package.
+// Writes the single-file copies of the BEAM helpers in deploy/, for users who copy a file instead of adding
+// the Mix package.
 //
 //   node scripts/beam-copies.mjs
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

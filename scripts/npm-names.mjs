@@ -1,4 +1,5 @@
-// Prepares npm for the first release of each package. npm accepts a trusted publisher only for a package that already exists.
+// Prepares npm for the first release of each package. npm accepts a trusted publisher only for a package that
+// already exists.
 //   node scripts/npm-names.mjs claim    publishes an empty version 0.0.0 of each package that has none
 //   node scripts/npm-names.mjs trust    lets the `publish` workflow publish each package
 import { spawnSync } from "node:child_process";
@@ -60,7 +61,11 @@ function trust({ name }, repository) {
   );
 }
 
-/** npm needs the terminal to ask for the second factor. @param {...string} args @returns {boolean} whether it succeeded */
+/**
+ * npm needs the terminal to ask for the second factor.
+ * @param {...string} args
+ * @returns {boolean} whether it succeeded
+ */
 function npm(...args) {
   return spawnSync("npm", args, { stdio: "inherit" }).status === 0;
 }

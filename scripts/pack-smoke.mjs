@@ -1,5 +1,6 @@
-// Smoke test of the packed packages. It installs the tarballs with npm in a temporary project, imports and requires each entry point,
-// and runs the CLI. It also tries other runtimes, other TypeScript versions, Jest and a bundler.
+// Smoke test of the packed packages. It installs the tarballs with npm in a temporary project, imports and
+// requires each entry point, and runs the CLI. It also tries other runtimes, other TypeScript versions, Jest
+// and a bundler.
 import {
   existsSync,
   mkdirSync,
@@ -24,7 +25,10 @@ const runtimes = [
   ["bun", 1],
   ["deno", 2, "run", "--allow-all"],
 ];
-/** Releases of TypeScript that compile a program with `module: commonjs`. In that mode, the first one ignores `exports`. */
+/**
+ * Releases of TypeScript that compile a program with `module: commonjs`. In that mode, the first one ignores
+ * `exports`.
+ */
 const compilers = ["5.9.3", "6.0.3", "7.1.2"];
 const tools = ["jest@30", "ts-jest@29", "esbuild@0.28", "@types/node@22"];
 
@@ -54,8 +58,8 @@ await main(async () => {
   }
 });
 
-// The overrides make every @isthmus dependency come from its tarball. Optional peer dependencies are installed too,
-// because some entry points need them.
+// The overrides make every @isthmus dependency come from its tarball. Optional peer dependencies are
+// installed too, because some entry points need them.
 async function install(folder, packages) {
   const dependencies = Object.assign({}, ...packages.map(({ manifest }) => manifest.peerDependencies));
   const overrides = {};
@@ -92,7 +96,10 @@ function missingFiles(folder, { name, source, manifest }) {
     .map((path) => `${name} names ${path}, which its tarball does not have`);
 }
 
-/** The public registry is reported to refuse a tarball that has entries for folders, although other registries accept it. */
+/**
+ * The public registry is reported to refuse a tarball that has entries for folders, although other registries
+ * accept it.
+ */
 async function irregularEntries({ name, tarball }) {
   const { output } = await run("tar", ["-tvzf", tarball], { quiet: true });
   return (output.match(/^[^-\n].*/gm) ?? []).map(
@@ -197,7 +204,10 @@ console.log(process.versions[runtime], sum);
   return [`on ${name} ${release} the packages ended with status ${status} and printed:\n${output}`];
 }
 
-/** Compiles a program as CommonJS, tests it with Jest as docs/nodejs/call-elixir.md says, and bundles the CLI into one file. */
+/**
+ * Compiles a program as CommonJS, tests it with Jest as docs/nodejs/call-elixir.md says, and bundles the CLI
+ * into one file.
+ */
 async function useTools(folder, packages) {
   const app = join(folder, "app");
   const home = join(folder, "tools");

@@ -1,5 +1,6 @@
-// `prepare` in package.json: builds the folder `package`, which is what a git URL of this repository installs.
-// A package manager runs it after installing the dependencies, either in its own copy of the repository or in a clone.
+// `prepare` in package.json: builds the folder `package`, which is what a git URL of this repository
+// installs. A package manager runs it after installing the dependencies, either in its own copy of the
+// repository or in a clone.
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "./lib/ensure-workspace.mjs";

@@ -1,6 +1,6 @@
-// Publishes the packages that `npm run release` built, with provenance. The `publish` workflow runs it, and arguments such as --dry-run
-// are passed on to `npm publish`. npm refuses to publish a version twice, so packages that are already there are skipped. That lets the
-// workflow run again after a failure.
+// Publishes the packages that `npm run release` built, with provenance. The `publish` workflow runs it, and
+// arguments such as --dry-run are passed on to `npm publish`. npm refuses to publish a version twice, so
+// packages that are already there are skipped. That lets the workflow run again after a failure.
 import { join } from "node:path";
 import { readManifest, withDependencies } from "./lib/manifest.mjs";
 import { tarballName } from "./lib/pack.mjs";

@@ -1,7 +1,9 @@
-// `npm run release`: builds all files of a release in dist/release: the Linux binaries, the image for both architectures, the
-// packages, the Helm chart, the source of the Mix package, a bill of materials, the notes from the changelog, and their checksums.
+// `npm run release`: builds all files of a release in dist/release: the Linux binaries, the image for both
+// architectures, the packages, the Helm chart, the source of the Mix package, a bill of materials, the notes
+// from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
-// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names, and ISTHMUS_HELM names a folder that has bin/helm.
+// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names, and ISTHMUS_HELM names a folder
+// that has bin/helm.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -107,7 +109,10 @@ async function packMixSource(version) {
   rmSync(join(folder, name), { recursive: true });
 }
 
-/** Writes an image archive for each architecture, for `docker load`. The images also stay in buildah's storage, so the workflow can push them. */
+/**
+ * Writes an image archive for each architecture, for `docker load`. The images also stay in buildah's
+ * storage, so the workflow can push them.
+ */
 async function makeImages({ version, url }) {
   const must = async (title, ...args) => {
     if (!(await quietStep(title, "buildah", args, { cwd: root })))

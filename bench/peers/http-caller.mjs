@@ -1,5 +1,5 @@
-// The Node.js caller of http.mjs. It reads "TARGET FUNCTION CALLERS MILLISECONDS", where the target is a port or the bridge's node,
-// and prints the number of calls.
+// The Node.js caller of http.mjs. It reads "TARGET FUNCTION CALLERS MILLISECONDS", where the target is a port
+// or the bridge's node, and prints the number of calls.
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import { connect } from "../../packages/client/dist/index.js";

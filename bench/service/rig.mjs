@@ -61,7 +61,10 @@ export async function listed(node, number) {
   return Number(await node.ask(`length(isthmus_pool:bridges({function, api, f${number}, 1}))`));
 }
 
-/** @param limit the most requests on each node. Further ones wait for a second, as HAProxy cannot refuse at once. */
+/**
+ * @param limit the most requests on each node. Further ones wait for a second, as HAProxy cannot refuse at
+ * once.
+ */
 export async function startHaproxy(nodes, limit) {
   const port = await freePort();
   const file = join(folder, `haproxy${port}.cfg`);

@@ -1,5 +1,5 @@
-// The scenes of bench/service.mjs. `disturb` runs beside the load, after five healthy seconds. `figure` gets the
-// requests, whose times count in seconds from that moment.
+// The scenes of bench/service.mjs. `disturb` runs beside the load, after five healthy seconds. `figure` gets
+// the requests, whose times count in seconds from that moment.
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "./rig.mjs";
 

@@ -22,7 +22,8 @@ const ended = () =>
 
 for (;;) {
   const reason = ended();
-  // If the process or its node is missing, the monitor fires at once. So 500 ms of silence means that the process is running.
+  // If the process or its node is missing, the monitor fires at once. So 500 ms of silence means that the
+  // process is running.
   if ((await Promise.race([reason, sleep(500)])) === undefined) {
     console.log(`${name} is there`);
     console.log(`${name} has ended: ${await reason}`);

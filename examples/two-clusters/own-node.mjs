@@ -1,4 +1,5 @@
-// Replaces demo.erl when Erlang is not installed. It answers the same commands, using a node from @isthmus/core.
+// Replaces demo.erl when Erlang is not installed. It answers the same commands, using a node from
+// @isthmus/core.
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { raise, startNode } from "@isthmus/core";

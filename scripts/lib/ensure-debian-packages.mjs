@@ -77,9 +77,10 @@ export function canInstall() {
 }
 
 /**
- * Installs the missing packages without starting their services. If the user is not root, it fails and prints the command to run.
- * On systems other than Debian, it only checks that the programs are in PATH.
- * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed. Any Erlang in PATH will then do
+ * Installs the missing packages without starting their services. If the user is not root, it fails and prints
+ * the command to run. On systems other than Debian, it only checks that the programs are in PATH.
+ * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed. Any Erlang in PATH will then
+ * do
  */
 export async function ensureDebianPackages({ all }) {
   const { packages, programs } = all ? allPeers : beam;

@@ -5,7 +5,10 @@ import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
 
-/** The OTP releases to test besides the one in PATH. A missing release fails the run if `core` is set, and is skipped otherwise. */
+/**
+ * The OTP releases to test besides the one in PATH. A missing release fails the run if `core` is set, and is
+ * skipped otherwise.
+ */
 const releases = [
   { release: 27, core: true },
   { release: 29, core: false },
@@ -32,9 +35,9 @@ export async function pathWithoutShims() {
 }
 
 /**
- * Provides the other Erlang/OTP releases for the tests. It uses the folder in `ISTHMUS_OTP_<release>` if that is set.
- * Otherwise it builds the release from Debian's packages and caches it. Such a folder also has `bin/elixir`, `bin/iex` and
- * `bin/mix`: Elixir 1.18 with OTP 27, and Elixir 1.20 with OTP 29.
+ * Provides the other Erlang/OTP releases for the tests. It uses the folder in `ISTHMUS_OTP_<release>` if that
+ * is set. Otherwise it builds the release from Debian's packages and caches it. Such a folder also has
+ * `bin/elixir`, `bin/iex` and `bin/mix`: Elixir 1.18 with OTP 27, and Elixir 1.20 with OTP 29.
  * @returns {Promise<Record<string, string>>} the `ISTHMUS_OTP_<release>` variables for the tests
  */
 export async function ensureOtp() {
@@ -66,7 +69,10 @@ async function otpRelease(erl) {
   return release === undefined ? undefined : Number(release);
 }
 
-/** @returns {Promise<string | undefined>} the string that the expression returns, or undefined if `erl` does not run */
+/**
+ * @returns {Promise<string | undefined>} the string that the expression returns, or undefined if `erl` does
+ * not run
+ */
 async function askErl(erl, expression) {
   const print = `io:put_chars(["\\n",${expression}]),halt().`;
   const { status, stdout } = await run(erl, ["-noinput", "-boot", "start_clean", "-eval", print], {

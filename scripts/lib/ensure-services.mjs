@@ -5,14 +5,18 @@ import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, StepFailed } from "./run.mjs";
 
-/** Servers and tools that Debian 12 lacks. Each is unpacked once into a cache folder, and nothing is installed. */
+/**
+ * Servers and tools that Debian 12 lacks. Each is unpacked once into a cache folder, and nothing is
+ * installed.
+ */
 const services = [
   {
     name: "consul",
     program: "usr/bin/consul",
     make: ["bash", "scripts/deb-tree.sh", "bullseye", "FOLDER", "consul"],
   },
-  // A newer systemd than Debian 12 has. Its libraries are included, because the tests run it inside this folder.
+  // A newer systemd than Debian 12 has. Its libraries are included, because the tests run it inside this
+  // folder.
   {
     name: "systemd",
     program: "usr/bin/systemd-analyze",
@@ -51,9 +55,10 @@ const services = [
 ];
 
 /**
- * Provides the programs above. If a variable such as `ISTHMUS_CONSUL` names a folder, that folder is used instead.
- * The optional programs need `micromamba`, and their tests are skipped if they are missing.
- * @returns {Promise<Record<string, string>>} the environment variables that tell the tests where each program is
+ * Provides the programs above. If a variable such as `ISTHMUS_CONSUL` names a folder, that folder is used
+ * instead. The optional programs need `micromamba`, and their tests are skipped if they are missing.
+ * @returns {Promise<Record<string, string>>} the environment variables that tell the tests where each program
+ * is
  */
 export async function ensureServices() {
   const folders = {};

@@ -21,7 +21,8 @@ export async function ensureInstalled() {
   if (isInstalled(wanted)) return;
   const [command, ...leading] = await ensurePnpm();
   const { NODE_ENV: _production, ...env } = process.env;
-  // `prepare` is only for other package managers. Without a terminal, pnpm would refuse to replace a node_modules that one of them created.
+  // `prepare` is only for other package managers. Without a terminal, pnpm would refuse to replace a
+  // node_modules that one of them created.
   const options = ["--frozen-lockfile", "--ignore-scripts", "--config.confirmModulesPurge=false"];
   const args = [...leading, "install", ...options];
   if (!(await quietStep("Installing dependencies", command, args, { cwd: root, env }))) {

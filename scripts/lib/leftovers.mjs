@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /**
- * Kills the processes that have `marker` ("NAME=value") in their environment, after giving them three seconds to exit.
- * It reads /proc, so it finds nothing on systems other than Linux.
+ * Kills the processes that have `marker` ("NAME=value") in their environment, after giving them three seconds
+ * to exit. It reads /proc, so it finds nothing on systems other than Linux.
  * @returns {Promise<string[]>} the pid and command line of each killed process
  */
 export async function endLeftovers(marker) {

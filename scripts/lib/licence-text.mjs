@@ -5,7 +5,8 @@ import { root } from "./root.mjs";
 import { StepFailed } from "./run.mjs";
 
 /**
- * The licence of a third-party package, from its licence file or its README. A package that only names its licence gets the standard text.
+ * The licence of a third-party package, from its licence file or its README. A package that only names its
+ * licence gets the standard text.
  * @param {string} home the package's folder
  * @returns {string}
  */

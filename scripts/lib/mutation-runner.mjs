@@ -1,6 +1,6 @@
-// A test runner for Stryker that keeps the bridge's modules loaded. Stryker's own runner for vitest starts a worker and loads them
-// again for every mutant, which takes seconds, while the tests themselves take milliseconds. This one bundles the tests once, and
-// runs them in its own process with vitest's `startTests`.
+// A test runner for Stryker that keeps the bridge's modules loaded. Stryker's own runner for vitest starts a
+// worker and loads them again for every mutant, which takes seconds, while the tests themselves take
+// milliseconds. This one bundles the tests once, and runs them in its own process with vitest's `startTests`.
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -20,7 +20,9 @@ const CONFIG = {
   expect: { poll: { timeout: 2000, interval: 5 } },
 };
 
-/** How the instrumented source learns which mutant is active, and reports which test has reached which mutant. */
+/**
+ * How the instrumented source learns which mutant is active, and reports which test has reached which mutant.
+ */
 const stryker = {};
 globalThis.__stryker__ = stryker;
 // Vitest's `expect` and `vi` take their options from the state of a worker.
@@ -82,7 +84,8 @@ class WarmRunner {
   }
 
   async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }) {
-    // Some mutants are in code that runs when the module is loaded. Node.js loads a copy of the bundle afresh.
+    // Some mutants are in code that runs when the module is loaded. Node.js loads a copy of the bundle
+    // afresh.
     if (reloadEnvironment || this.#hasState) {
       this.#folder = `bundle-${activeMutant.id}`;
       cpSync("bundle", this.#folder, { recursive: true });
@@ -96,7 +99,8 @@ class WarmRunner {
   }
 
   /**
-   * Runs tests until one fails. What a file does outside its tests counts as one more test, which stands for the whole file.
+   * Runs tests until one fails. What a file does outside its tests counts as one more test, which stands for
+   * the whole file.
    * @param {Set<string> | undefined} wanted the ids of the tests, or undefined for all
    */
   async #run(wanted) {

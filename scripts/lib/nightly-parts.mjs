@@ -1,6 +1,7 @@
 /**
- * The parts of the nightly run, each with the paths of its test files. Each part should take at most 80 minutes on two cores. A file
- * belongs to the first part that matches, and the last part takes whatever is left, so that no new file can be forgotten.
+ * The parts of the nightly run, each with the paths of its test files. Each part should take at most 80
+ * minutes on two cores. A file belongs to the first part that matches, and the last part takes whatever is
+ * left, so that no new file can be forgotten.
  * @type {Readonly<Record<string, RegExp>>}
  */
 export const NIGHTLY_PARTS = {

@@ -6,8 +6,8 @@ import { run, StepFailed } from "./run.mjs";
 import { writePackage } from "./write-package.mjs";
 
 /**
- * Packs each compiled package twice: into `folder` as it is published on npm, where it depends on our other packages, and into
- * `folder/alone` with those packages inside, so that it can be installed by itself.
+ * Packs each compiled package twice: into `folder` as it is published on npm, where it depends on our other
+ * packages, and into `folder/alone` with those packages inside, so that it can be installed by itself.
  */
 export async function packAll(folder) {
   await pack(join(folder, "alone"), { alone: true });

@@ -35,7 +35,10 @@ export function publishedPage(text, path, { url, version }) {
   });
 }
 
-/** @param {Repository} repository @returns {string} the section of the release notes that has this version's addresses */
+/**
+ * @param {Repository} repository
+ * @returns {string} the section of the release notes that has this version's addresses
+ */
 export function installNotes({ url, version, image, chart }) {
   return `### Install
 

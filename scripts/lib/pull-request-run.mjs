@@ -1,5 +1,5 @@
-// Repeats what .github/workflows/check.yml runs. All other runs have root and three releases of OTP, so they would not
-// notice a test that needs more than a contributor has.
+// Repeats what .github/workflows/check.yml runs. All other runs have root and three releases of OTP, so they
+// would not notice a test that needs more than a contributor has.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";

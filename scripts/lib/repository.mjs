@@ -1,4 +1,5 @@
-// The address of the repository on GitHub, from `repository` in the root package.json. All published addresses are derived from it.
+// The address of the repository on GitHub, from `repository` in the root package.json. All published
+// addresses are derived from it.
 import { readManifest } from "./manifest.mjs";
 import { root } from "./root.mjs";
 import { StepFailed } from "./run.mjs";
@@ -44,7 +45,10 @@ export function findRepository() {
   };
 }
 
-/** Fails unless the address is fit for publishing, because npm does not let us correct a version later. @returns {Repository} */
+/**
+ * Fails unless the address is fit for publishing, because npm does not let us correct a version later.
+ * @returns {Repository}
+ */
 export function requireRepository() {
   const repository = findRepository();
   if (repository === undefined)
@@ -56,7 +60,10 @@ export function requireRepository() {
   return repository;
 }
 
-/** @returns {Record<string, string>} esbuild's `define` option, which puts the manual's address into `isthmus --help` */
+/**
+ * @returns {Record<string, string>} esbuild's `define` option, which puts the manual's address into
+ * `isthmus --help`
+ */
 export function manualDefinition() {
   return { MANUAL_URL: JSON.stringify(findRepository()?.tree) ?? "undefined" };
 }

@@ -12,8 +12,9 @@ export function secondsSince(started) {
 /**
  * Runs a program without standard input. `quiet` collects its output instead of showing it.
  * If this process gets a signal, it passes the signal on, and exits once the program has exited.
- * @returns {Promise<{ status: number, stdout: string, output: string }>} `output` is stdout and stderr together. As in a shell,
- *   `status` is 127 if the program cannot be started, and 128 plus the signal number if a signal killed it.
+ * @returns {Promise<{ status: number, stdout: string, output: string }>} `output` is stdout and stderr
+ *   together. As in a shell, `status` is 127 if the program cannot be started, and 128 plus the signal number
+ *   if a signal killed it.
  */
 export function run(command, args, { cwd, env = process.env, quiet = false } = {}) {
   return new Promise((resolve) => {
@@ -47,7 +48,8 @@ export function run(command, args, { cwd, env = process.env, quiet = false } = {
 }
 
 /**
- * Runs a program and prints one line with `title` and the time it took. The program's output is shown only if it fails.
+ * Runs a program and prints one line with `title` and the time it took. The program's output is shown only if
+ * it fails.
  * @returns {Promise<boolean>} whether it succeeded
  */
 export async function quietStep(title, command, args, options = {}) {

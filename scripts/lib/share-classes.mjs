@@ -5,24 +5,26 @@ import { pathToFileURL } from "node:url";
 import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
 
 /**
- * The libraries that recognise their objects with `instanceof`, and so must share their classes. The other libraries use plain
- * objects. They are left out, because sharing a library loads all its entry points, including those that need optional packages.
+ * The libraries that recognise their objects with `instanceof`, and so must share their classes. The other
+ * libraries use plain objects. They are left out, because sharing a library loads all its entry points,
+ * including those that need optional packages.
  */
 const SHARED = ["client", "core", "dist-handshake", "wire"].map(folderOf);
 /** `instanceof` recognises our errors from any copy, so the codec can import them without all of `wire`. */
 const ERRORS = compiledFile("@isthmus/wire/errors/internal");
 /**
- * The codec is shared module by module, so that an application's bundler can drop the modules that it does not use.
- * Only the modules that define classes or keep state on terms need sharing.
+ * The codec is shared module by module, so that an application's bundler can drop the modules that it does
+ * not use. Only the modules that define classes or keep state on terms need sharing.
  */
 const CODEC = join(folderOf("@isthmus/etf"), "dist");
 const hasIdentity = (path) =>
   /\/(terms\/.*|name-hash)\.js$/.test(path) || /^export class /m.test(readFileSync(path, "utf8"));
 
 /**
- * An esbuild plugin that makes the copies of a library in one program share their classes and module state. Copies arise because each
- * self-contained package includes the libraries it needs, and because bundlers duplicate packages. The first copy that is loaded
- * stores its exports on `globalThis`, under a hash of its code, and every identical copy exports those instead of its own.
+ * An esbuild plugin that makes the copies of a library in one program share their classes and module state.
+ * Copies arise because each self-contained package includes the libraries it needs, and because bundlers
+ * duplicate packages. The first copy that is loaded stores its exports on `globalThis`, under a hash of its
+ * code, and every identical copy exports those instead of its own.
  * @param alone whether to include our other packages in the bundle instead of importing them
  */
 export function shareClasses({ alone }) {
@@ -75,7 +77,10 @@ export const copy = (globalThis[Symbol.for(${JSON.stringify(key)})] ??= { ${memb
   return { name: "shared classes", setup };
 }
 
-/** Hashes a library's compiled code. The hash covers our packages that it depends on, because its classes refer to theirs. */
+/**
+ * Hashes a library's compiled code. The hash covers our packages that it depends on, because its classes
+ * refer to theirs.
+ */
 function hashOf(name) {
   const hash = createHash("sha256");
   for (const one of withDependencies(name)) {

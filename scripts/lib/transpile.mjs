@@ -1,7 +1,8 @@
 // Turns the packages into JavaScript without checking types, which is all that `npm start` needs.
 //
-// `tsc -b` decides by a package's build info whether the package is built. That file is removed before the first output is
-// written, so the next `npm test` or `npm run pack` checks the package and writes all its files again.
+// `tsc -b` decides by a package's build info whether the package is built. That file is removed before the
+// first output is written, so the next `npm test` or `npm run pack` checks the package and writes all its
+// files again.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { transform } from "esbuild";

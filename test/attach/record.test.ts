@@ -1,4 +1,5 @@
-// What the record shows for Elixir's syntax trees. A real Elixir parses the lines, and parses what we have printed for them.
+// What the record shows for Elixir's syntax trees. A real Elixir parses the lines, and parses what we have
+// printed for them.
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { decode, type Term } from "@isthmus/etf";

@@ -1,4 +1,5 @@
-// IEx on a real terminal against a real release, with each supported Elixir. The laptop cannot reach production's own addresses.
+// IEx on a real terminal against a real release, with each supported Elixir. The laptop cannot reach
+// production's own addresses.
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// A PubSub hands a broadcast's payload to its subscribers unchanged, so the payload is judged like a message to them.
+// A PubSub hands a broadcast's payload to its subscribers unchanged, so the payload is judged like a message
+// to them.
 import { expect, it } from "vitest";
 import { type Arena, BRIDGE, eachArena, oldAndNew, SINK } from "./arena.ts";
 
@@ -6,7 +7,10 @@ const FROM = "{self(), make_ref()}";
 const struct = (name: string, fields: string) =>
   `#{'__struct__' => 'Elixir.Phoenix.Socket.${name}', ${fields}}`;
 
-/** Broadcasts each payload and then `done`. @returns how many of the payloads reached the subscriber `sink` */
+/**
+ * Broadcasts each payload and then `done`.
+ * @returns how many of the payloads reached the subscriber `sink`
+ */
 async function arriving({ attacker, target }: Arena, payloads: readonly string[]): Promise<number> {
   await target.eval("isthmus_probe:forget(sink)");
   await attacker.eval(

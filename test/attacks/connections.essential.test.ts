@@ -1,4 +1,5 @@
-// What comes before the first signal, or cannot be read as one: only the connection that it comes over is closed.
+// What comes before the first signal, or cannot be read as one: only the connection that it comes over is
+// closed.
 import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, it } from "vitest";

@@ -1,5 +1,5 @@
-// A BEAM closes the connection to a node whose bytes it cannot read, and some bytes stop it. So the bridge sends only
-// what its receiver can read; a sender of anything else harms itself at most.
+// A BEAM closes the connection to a node whose bytes it cannot read, and some bytes stop it. So the bridge
+// sends only what its receiver can read; a sender of anything else harms itself at most.
 import type { PolicyRule } from "@isthmus/bridge";
 import { expect, it } from "vitest";
 import {
@@ -43,7 +43,9 @@ function fun(creator: Buffer, free: readonly Buffer[], arity = 0): Buffer {
 const ZERO = raw(70, 0, 0, 0, 0, 0, 0, 0, 0);
 const NEGATIVE_ZERO = raw(70, 128, 0, 0, 0, 0, 0, 0, 0);
 
-/** Terms that some release cannot read, or that no BEAM writes. `node` and `creation` are those of proxy pids. */
+/**
+ * Terms that some release cannot read, or that no BEAM writes. `node` and `creation` are those of proxy pids.
+ */
 const TERMS: Readonly<Record<string, (node: string, creation: number) => Buffer>> = {
   "a port with an impossible number": (node, creation) => port(node, 2n ** 60n, creation),
   "a pid with an impossible number": (node, creation) => pid(node, 2 ** 32 - 1, 2 ** 32 - 1, creation),
@@ -134,7 +136,9 @@ const KINDS: Readonly<Record<string, ArenaOptions>> = {
   "OTP 25, trusted and mirrored": { otp: 25, bridge: { pairs: TRUST, mirrors: [{ from: "a", to: "b" }] } },
 };
 
-/** Sends, and waits until `sink` has read that and what came after it, unless the peer has been thrown out. */
+/**
+ * Sends, and waits until `sink` has read that and what came after it, unless the peer has been thrown out.
+ */
 async function deliver(
   arena: Arena,
   peer: RawPeer,

@@ -25,7 +25,8 @@ const callsWork = () =>
     "a call works",
   );
 
-// Each cluster has its own site, so that a bridge reads the `pg` messages of one release and of the other bridge.
+// Each cluster has its own site, so that a bridge reads the `pg` messages of one release and of the other
+// bridge.
 beforeAll(async () => {
   [shop, billing] = await Promise.all([
     startCluster(ends, "shop", { otp: 25 }),

@@ -49,7 +49,10 @@ const SPELLINGS: Readonly<Record<string, Spelling>> = {
   },
 };
 
-/** Messages by which a process is made to do something, and with the same names messages that are like any other. */
+/**
+ * Messages by which a process is made to do something, and with the same names messages that are like any
+ * other.
+ */
 function messages(me: Buffer, tag: Buffer, { atom, tuple, whole }: Spelling) {
   const from = tuple(me, tag);
   const call = (request: Buffer) => tuple(atom("$gen_call"), from, request);

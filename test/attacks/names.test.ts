@@ -1,4 +1,5 @@
-// A name is what its owner says. Names of processes are exported for what they are for, and names of nodes prove nothing.
+// A name is what its owner says. Names of processes are exported for what they are for, and names of nodes
+// prove nothing.
 import { request } from "node:http";
 import { describe, expect, it } from "vitest";
 import { startAdmin } from "../../packages/isthmus/src/admin/server.ts";

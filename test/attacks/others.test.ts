@@ -33,7 +33,10 @@ eachArena(KINDS, (arena) => {
   const attacker = (code: string) => arena().attacker.eval(code);
   const target = (code: string) => arena().target.eval(code);
 
-  /** A process of another node of the attacker's cluster, and one of the target that it is linked to and monitors. */
+  /**
+   * A process of another node of the attacker's cluster, and one of the target that it is linked to and
+   * monitors.
+   */
   const couple = async (): Promise<{ peer: RawPeer; holder: Buffer; held: Buffer; monitor: Buffer }> => {
     await attacker(`(fun() -> Held = gen_server:call(${ORDERS}, {spawn_worker}), Holder = isthmus_probe:linked(Held),
       M = isthmus_probe:run(Holder, fun() -> monitor(process, Held) end),

@@ -1,4 +1,5 @@
-// A BEAM is protected even if its handshake does not look like one, here because it has turned the atom cache off.
+// A BEAM is protected even if its handshake does not look like one, here because it has turned the atom cache
+// off.
 import { expect, it } from "vitest";
 import { BRIDGE, eachArena, oldAndNew } from "./arena.ts";
 

@@ -1,4 +1,5 @@
-// A function from another cluster never runs inside `rex`, and `rex` never answers it, because its pid would open the node.
+// A function from another cluster never runs inside `rex`, and `rex` never answers it, because its pid would
+// open the node.
 import { expect, it } from "vitest";
 import { atom, elements, int, NIL, ref, split, tuple } from "../support/raw-peer.ts";
 import { BRIDGE, eachArena, ORDERS, oldAndNew } from "./arena.ts";

@@ -86,7 +86,8 @@ eachArena(oldAndNew({ ...options, bridge: { limits: { maxRelations: 80 } } }), (
     const running = Number(await target.eval(`length(${WAITING})`));
     await target.eval(`[Each ! stop || Each <- ${WAITING}], ok`);
     expect(running).toBeGreaterThan(0);
-    // The site that runs the functions sees all nodes of the other site as one, which may use the whole limit.
+    // The site that runs the functions sees all nodes of the other site as one, which may use the whole
+    // limit.
     expect(running).toBeLessThanOrEqual(trunk ? 80 : 20);
   });
 });

@@ -1,4 +1,5 @@
-// Each function is a process in the other cluster, so it counts against `max_relations` for as long as it runs.
+// Each function is a process in the other cluster, so it counts against `max_relations` for as long as it
+// runs.
 import { expect, it } from "vitest";
 import { BRIDGE, eachArena, ORDERS, oldAndNew } from "./arena.ts";
 
@@ -21,7 +22,8 @@ eachArena({ "OTP 25": old!, "OTP 29, two sites": twoSites! }, (arena) => {
     const { attacker, target, bridge } = arena();
     const usage = () => bridge.status().clusters.map(({ limits }) => limits.relations);
     const before = usage();
-    // The last call ends once the bridge has read all the casts. A late one would start a function after the cleanup.
+    // The last call ends once the bridge has read all the casts. A late one would start a function after the
+    // cleanup.
     await arena().refuses(() =>
       attacker.eval(`[(fun() -> ${code} end)() || _ <- lists:seq(1, 100)],
         catch gen_server:call(${ORDERS}, {add, 1, 2}), ok`),

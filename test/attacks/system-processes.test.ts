@@ -73,7 +73,8 @@ eachArena(oldAndNew({ functions }), (arena) => {
   });
 
   it("a server whose pid is lower than pids that have been used before is found too", async () => {
-    // A node reuses the slots of its process table, so the order of pids says nothing. Here an old process gets the name.
+    // A node reuses the slots of its process table, so the order of pids says nothing. Here an old process
+    // gets the name.
     await target("register(old, spawn(isthmus_exported, wait, []))");
     await attacker(`[Old] = ${exported("pids", "[old]")}, Fate(gen_server:call(${ORDERS}, {spawn_worker}))`);
     await target(

@@ -1,6 +1,6 @@
-// A pool runs no request twice, and lets none wait while a program is free. A planned exit fails no request, and a crash
-// fails only those that had started on that program. A program that reaches a limit serves until its successor
-// is ready, but never exceeds `max_calls`. histories.exs is the checker.
+// A pool runs no request twice, and lets none wait while a program is free. A planned exit fails no request,
+// and a crash fails only those that had started on that program. A program that reaches a limit serves until
+// its successor is ready, but never exceeds `max_calls`. histories.exs is the checker.
 import { expect, it } from "vitest";
 import { isNightly } from "../support/nightly.ts";
 import { requireOtp } from "../support/peers.ts";

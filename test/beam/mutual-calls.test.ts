@@ -2,7 +2,10 @@ import { expect, it } from "vitest";
 import { elixir } from "../support/elixir-beam.ts";
 import { ServiceScene } from "./service-scene.ts";
 
-/** Billing with the order of children that release 0.8.0 prescribed. Its endpoint starts only if it can call the shop. */
+/**
+ * Billing with the order of children that release 0.8.0 prescribed. Its endpoint starts only if it can call
+ * the shop.
+ */
 const BILLING = `
 defmodule Billing.Api, do: def(hello, do: :hello)
 

@@ -1,4 +1,5 @@
-// Users have copied the helpers of earlier releases into their projects. These copies must work with today's bridge and client.
+// Users have copied the helpers of earlier releases into their projects. These copies must work with today's
+// bridge and client.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
-// The promise: with the manual's children, a rolling restart fails no call, and no start waits longer than its timeout.
+// The promise: with the manual's children, a rolling restart fails no call, and no start waits longer than
+// its timeout.
 import { expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { elixir } from "../support/elixir-beam.ts";
@@ -9,7 +10,9 @@ import { ServiceScene } from "./service-scene.ts";
 const CHILDREN = blockWith("export-an-api", "Shop.Api");
 const WARNING = "Starting although";
 
-/** Like Phoenix's, this endpoint keeps its configuration in a table. While it runs, it keeps calling the shop. */
+/**
+ * Like Phoenix's, this endpoint keeps its configuration in a table. While it runs, it keeps calling the shop.
+ */
 const BILLING = `
 defmodule Billing.Payments, do: def(child_spec(_), do: Agent.child_spec(fn -> nil end))
 

@@ -15,7 +15,10 @@ const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"]
 
 export type Release = "today" | Released;
 
-/** Nodes with the helpers and `service_probe`, and bridges of today's and one earlier release. All of them end with the test. */
+/**
+ * Nodes with the helpers and `service_probe`, and bridges of today's and one earlier release. All of them end
+ * with the test.
+ */
 export class ServiceScene {
   readonly files = new BridgeCommands();
   readonly journal = this.files.write("journal", "");

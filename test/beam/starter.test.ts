@@ -1,5 +1,5 @@
-// The promise: the test that users copy starts a service with its configuration, and passes without a warning. So does
-// the check of the file, also after the guides to TLS and to clients have changed it.
+// The promise: the test that users copy starts a service with its configuration, and passes without a
+// warning. So does the check of the file, also after the guides to TLS and to clients have changed it.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";

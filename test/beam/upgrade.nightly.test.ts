@@ -1,4 +1,5 @@
-// The bridges of a pool and the Mix package can be upgraded one after the other, and the bridges can be rolled back.
+// The bridges of a pool and the Mix package can be upgraded one after the other, and the bridges can be
+// rolled back.
 import { expect, it } from "vitest";
 import { elixir } from "../support/elixir-beam.ts";
 import { releasedFile } from "../support/released-command.ts";

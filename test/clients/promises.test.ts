@@ -1,6 +1,7 @@
 // Checks what docs/nodejs/call-elixir.md promises, while a seed chooses the faults:
 //
-// - Events arrive at most once. Those of one process arrive in order, or a gap follows. A gap follows the last lost event.
+// - Events arrive at most once. Those of one process arrive in order, or a gap follows. A gap follows the
+//   last lost event.
 // - Soon after a fault, no call fails while one bridge and one node are healthy. No call runs twice.
 // - Whatever fails because of an outage is temporary.
 //

@@ -1,5 +1,5 @@
-// Four clusters of real Elixir nodes behind a pool of three bridges. They call 60 functions in five routes, and one call
-// in 200 fails. The shop also broadcasts to billing.
+// Four clusters of real Elixir nodes behind a pool of three bridges. They call 60 functions in five routes,
+// and one call in 200 fails. The shop also broadcasts to billing.
 import { execFileSync } from "node:child_process";
 import { readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";

@@ -2,7 +2,8 @@
 // are denied or have become slow, the first screen of each view names the function or its route, and the
 // cause. packages/isthmus/test/status/promise.test.ts tests how soon, and for how long.
 //
-// With ISTHMUS_SCREENSHOT=1, this test writes docs/console.png, and saves every screen in .test-cache/screens.
+// With ISTHMUS_SCREENSHOT=1, this test writes docs/console.png, and saves every screen in
+// .test-cache/screens.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";

@@ -3,8 +3,8 @@ import { build } from "esbuild";
 import { root } from "../support/pages.ts";
 
 /**
- * Writes a program that keeps calling through one client, and also runs the whole example again and again, each time
- * with a new client. It prints each result or error as a line, and ends at SIGTERM.
+ * Writes a program that keeps calling through one client, and also runs the whole example again and again,
+ * each time with a new client. It prints each result or error as a line, and ends at SIGTERM.
  */
 export async function writeClientLoad(example: string, outfile: string): Promise<void> {
   const imports = /^import .*\n/gm;

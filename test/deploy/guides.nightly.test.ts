@@ -1,5 +1,5 @@
-// Grows the path's deployment by one guide after the other, with the lines and in the order that the pages give.
-// Every file passes `check --strict`, each feature works, and no call fails.
+// Grows the path's deployment by one guide after the other, with the lines and in the order that the pages
+// give. Every file passes `check --strict`, each feature works, and no call fails.
 // With the real phoenix_pubsub in ERL_LIBS, the releases use that instead of the stand-in.
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -119,7 +119,8 @@ describeNetwork("a growing deployment", () => {
   useMachines();
 
   it("starts as the path's", LONG, async () => {
-    // A node loads much code for its first TLS connection, which on a busy machine outlasts OTP's seven seconds.
+    // A node loads much code for its first TLS connection, which on a busy machine outlasts OTP's seven
+    // seconds.
     variables["ERL_FLAGS"] += " -kernel net_setuptime 60";
     await deploy();
     for (const port of [4391, 4392]) await isReady(port);

@@ -10,8 +10,8 @@ import { isNightly } from "../support/nightly.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "../support/two-clusters.ts";
 
-// The program and the image as `npm run program` and the Containerfile make them. The base image is made of the same
-// packages of Debian as the real one, which a registry would have.
+// The program and the image as `npm run program` and the Containerfile make them. The base image is made of
+// the same packages of Debian as the real one, which a registry would have.
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const architecture = process.arch === "x64" ? "amd64" : process.arch;
 const BASE = "localhost/distroless";

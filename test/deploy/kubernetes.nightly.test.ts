@@ -1,4 +1,5 @@
-// The manifests as `kubectl apply -k` takes them: at a real API server, and their configurations in hosts that have what a pod has.
+// The manifests as `kubectl apply -k` takes them: at a real API server, and their configurations in hosts
+// that have what a pod has.
 import { execFileSync } from "node:child_process";
 import {
   mkdirSync,

@@ -1,5 +1,6 @@
-// Rolls the pool overlay and the Helm chart out at a real API server, with its real controllers. There is no kubelet, so the
-// tests report the pods as ready, except those with a typo in their file. test/pool shows that such a bridge stays unready.
+// Rolls the pool overlay and the Helm chart out at a real API server, with its real controllers. There is no
+// kubelet, so the tests report the pods as ready, except those with a typo in their file. test/pool shows
+// that such a bridge stays unready.
 import { execFile } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";

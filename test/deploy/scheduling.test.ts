@@ -1,5 +1,5 @@
-// The real scheduler and controllers place the bridges of the chart and the overlays. The machines exist only as
-// objects. One of them is nearly empty, as in a cluster that has just grown, and so attracts every pod.
+// The real scheduler and controllers place the bridges of the chart and the overlays. The machines exist only
+// as objects. One of them is nearly empty, as in a cluster that has just grown, and so attracts every pod.
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { homedir } from "node:os";

@@ -1,4 +1,5 @@
-// The unit and the commands of its page, without an init system: in namespaces of their own, as the user and with the files that it gives.
+// The unit and the commands of its page, without an init system: in namespaces of their own, as the user and
+// with the files that it gives.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// install.test.ts compiles and runs this in a project that has installed each library from its own self-contained file.
+// install.test.ts compiles and runs this in a project that has installed each library from its own
+// self-contained file.
 import assert from "node:assert/strict";
 import { startTestClusters } from "@isthmus/bridge/testing";
 import { connect, IsthmusError } from "@isthmus/client";

@@ -8,8 +8,8 @@ import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { type Knot, startKnot } from "../support/knot.ts";
 import { eachOtp, inTurn, type OtpRelease } from "../support/peers.ts";
 
-// Real nodes of one basename at addresses of their own, a real name server that knows them, and our node, which
-// knows nothing but the server and the name.
+// Real nodes of one basename at addresses of their own, a real name server that knows them, and our node,
+// which knows nothing but the server and the name.
 const COOKIE = "dns_cookie";
 const NAME = "app.beam.test";
 const HOSTS = ["127.0.0.2", "127.0.0.3"] as const;

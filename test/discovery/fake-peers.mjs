@@ -1,5 +1,5 @@
-// Many Erlang nodes that can do no more than a handshake and ticks, in one process: each has a port of its own.
-// It prints one line of JSON, { control, ports }, and obeys the lines that come to the control port:
+// Many Erlang nodes that can do no more than a handshake and ticks, in one process: each has a port of its
+// own. It prints one line of JSON, { control, ports }, and obeys the lines that come to the control port:
 //   drop FROM TO    ends the connections of these nodes
 //   connected       prints how many nodes have exactly one connection, and how many have any
 import { createHash } from "node:crypto";

@@ -9,8 +9,8 @@ const COOKIE = "shop_cookie";
 const patiently = { timeout: 30_000, interval: 20 };
 
 /**
- * Real nodes, each named shop@ADDRESS and with an epmd of its own, as on machines of their own, and our hidden node,
- * which a strategy leads to them.
+ * Real nodes, each named shop@ADDRESS and with an epmd of its own, as on machines of their own, and our
+ * hidden node, which a strategy leads to them.
  */
 export class Shop {
   readonly #epmds = new Map<string, Epmd>();

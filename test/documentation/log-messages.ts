@@ -12,7 +12,10 @@ function textsOf(node: ts.Node): string[] {
   return ts.isConditionalExpression(node) ? [...textsOf(node.whenTrue), ...textsOf(node.whenFalse)] : [];
 }
 
-/** Calls `found` for each `logger.LEVEL(fields, "text")`, `log(fields, "text")` and `{ level: "LEVEL", message: "text" }`. */
+/**
+ * Calls `found` for each `logger.LEVEL(fields, "text")`, `log(fields, "text")` and
+ * `{ level: "LEVEL", message: "text" }`.
+ */
 function visit(node: ts.Node, found: (level: string, message: string) => void): void {
   if (ts.isCallExpression(node) && node.arguments.length === 2) {
     const { expression: callee, arguments: given } = node;

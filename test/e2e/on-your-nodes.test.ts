@@ -8,7 +8,10 @@ import { BRIDGE, startTwoClusters } from "../support/two-clusters.ts";
 
 const page = readFileSync(`${root}docs/reference/on-your-nodes.md`, "utf8");
 const documented = new Set(Array.from(page.matchAll(/`(\w+:\w+\/\d)`/g), ([, mfa]) => mfa));
-/** These need a second bridge or a fault, or run inside another function. The second test finds the direct calls in the source. */
+/**
+ * These need a second bridge or a fault, or run inside another function. The second test finds the direct
+ * calls in the source.
+ */
 const UNSEEN = [
   "erlang:disconnect_node/1",
   "erlang:hibernate/3",

@@ -7,7 +7,10 @@ const ENDS = ["a", "b"] as const;
 /** From the one to the other, and back. */
 const WAYS = [ENDS, ["b", "a"]] as const;
 
-/** Loads a module whose fun `new(X)` gives a fun with X in it. Those of the shell carry code, which does not cross. */
+/**
+ * Loads a module whose fun `new(X)` gives a fun with X in it. Those of the shell carry code, which does not
+ * cross.
+ */
 const FUNS = `{ok, funs_of_test, Code} = compile:forms([
     {attribute, 1, module, funs_of_test}, {attribute, 1, export, [{new, 1}]},
     {function, 1, new, 1, [{clause, 1, [{var, 1, 'X'}], [],

@@ -1,4 +1,5 @@
-// Routes to `global`, to Elixir's Registry and to functions, and nodes that are frozen or only busy, with real nodes.
+// Routes to `global`, to Elixir's Registry and to functions, and nodes that are frozen or only busy, with
+// real nodes.
 import { execFileSync } from "node:child_process";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";

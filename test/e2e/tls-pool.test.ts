@@ -1,4 +1,5 @@
-// A pool's bridge uses TLS under a made-up name, whose host is not in its certificate. Both ends still check each other.
+// A pool's bridge uses TLS under a made-up name, whose host is not in its certificate. Both ends still check
+// each other.
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { BridgeCommands } from "../support/bridge-command.ts";

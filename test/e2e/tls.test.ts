@@ -5,7 +5,8 @@ import { BridgeCommands } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { until } from "../support/two-clusters.ts";
 
-// Nodes with -proto_dist inet_tls on one side, nodes without on the other, and certificates that both ends check.
+// Nodes with -proto_dist inet_tls on one side, nodes without on the other, and certificates that both ends
+// check.
 const CALL = "gen_server:call({orders, 'bridge@127.0.0.1'}, {add, 1, 2})";
 
 let certificates: Certificates;

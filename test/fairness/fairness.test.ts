@@ -1,4 +1,5 @@
-// Whatever one node does, no call, link or monitor of the others fails. How long they wait is measured by bench/fairness.mjs.
+// Whatever one node does, no call, link or monitor of the others fails. How long they wait is measured by
+// bench/fairness.mjs.
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
 import { isNightly } from "../support/nightly.ts";
@@ -9,7 +10,10 @@ import { Scene } from "./scene.ts";
 
 const LOADER = fileURLToPath(new URL("../discovery/typescript.mjs", import.meta.url));
 const HOME = fileURLToPath(new URL("../../.test-cache/home", import.meta.url));
-/** A healthy node that takes a feed is only the benchmark's baseline for a frozen one, and its feed never ends. */
+/**
+ * A healthy node that takes a feed is only the benchmark's baseline for a frozen one, and its feed never
+ * ends.
+ */
 const KINDS = (Object.keys(MISBEHAVIOURS) as Misbehaviour[]).filter((kind) => kind !== "takes a feed");
 const MIB = 2 ** 20;
 /** New atoms that one cluster may bring to a node, and some that the node makes itself. */

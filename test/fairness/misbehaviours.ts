@@ -1,4 +1,5 @@
-// What one node does to harm the others. Each function ends when all is sent; what it holds, it holds until the process ends.
+// What one node does to harm the others. Each function ends when all is sent; what it holds, it holds until
+// the process ends.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -28,7 +29,10 @@ export interface Place {
   readonly erl: string;
   /** Folder with the compiled `isthmus_fairness`. */
   readonly ebin: string;
-  /** Messages of a flood, and monitors that are held: a million, or fewer where time is short. Other floods shrink with it. */
+  /**
+   * Messages of a flood, and monitors that are held: a million, or fewer where time is short. Other floods
+   * shrink with it.
+   */
   readonly count: number;
 }
 
@@ -145,7 +149,9 @@ async function sends(place: Place, name: string, bodies: readonly (() => Buffer)
   await settled(peer);
 }
 
-/** Pids of an invented node. Their creations have the same hash in a `Map` of V8, as far as it can be known. */
+/**
+ * Pids of an invented node. Their creations have the same hash in a `Map` of V8, as far as it can be known.
+ */
 async function chosenCreations(place: Place, name: string): Promise<void> {
   const creations: number[] = [];
   for (let i = 4; creations.length < 8000; i++) if ((hashOf(i) & 0x1fff) === 0) creations.push(i);
@@ -252,7 +258,10 @@ function happens(socket: Socket, event: "connect" | "close"): Promise<void> {
   return new Promise((resolve) => socket.once(event, () => resolve()));
 }
 
-/** A map `#{{0} => [], {1} => [], ...}`. Made in one buffer: a million small ones would slow down the machine for seconds. */
+/**
+ * A map `#{{0} => [], {1} => [], ...}`. Made in one buffer: a million small ones would slow down the machine
+ * for seconds.
+ */
 function manyKeys(): Buffer {
   const entry = Buffer.concat([tuple(int(2 ** 30)), NIL]);
   const entries = Buffer.alloc(entry.length * 1_000_000, entry);

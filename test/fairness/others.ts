@@ -1,4 +1,5 @@
-// The nodes that do nothing wrong: they call a service of the other cluster, and have links and monitors there.
+// The nodes that do nothing wrong: they call a service of the other cluster, and have links and monitors
+// there.
 import { setTimeout as sleep } from "node:timers/promises";
 import { atom, connectRaw, elements, int, type RawPeer, ref, split, tuple } from "../support/raw-peer.ts";
 

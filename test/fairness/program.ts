@@ -1,5 +1,5 @@
-// The processes of a scene that must not share a thread with the calls that are measured: a bridge, and the nodes that misbehave.
-// Started with what to do as JSON; ends when the process that started it does.
+// The processes of a scene that must not share a thread with the calls that are measured: a bridge, and the
+// nodes that misbehave. Started with what to do as JSON; ends when the process that started it does.
 import type { Logger } from "@isthmus/wire";
 import { MISBEHAVIOURS, type Misbehaviour, type Place } from "./misbehaviours.ts";
 
@@ -38,8 +38,8 @@ if ("place" in role) {
 }
 
 /**
- * Prints why the bridge has lost its connection to the service, because that fails every node at once. With ISTHMUS_LOG set, it
- * prints all warnings.
+ * Prints why the bridge has lost its connection to the service, because that fails every node at once. With
+ * ISTHMUS_LOG set, it prints all warnings.
  */
 function logger(): Logger {
   const ignore = (): void => undefined;

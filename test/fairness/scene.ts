@@ -1,5 +1,5 @@
-// A cluster with a service, the nodes of another one that use it, and between them a bridge, two with a trunk, or nothing. Used by
-// the tests and by bench/fairness.mjs, so it needs neither vitest nor a build.
+// A cluster with a service, the nodes of another one that use it, and between them a bridge, two with a
+// trunk, or nothing. Used by the tests and by bench/fairness.mjs, so it needs neither vitest nor a build.
 import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,9 @@ const BRIDGE = `bridge@${HOST}`;
 const PROGRAM = fileURLToPath(new URL("program.ts", import.meta.url));
 
 export interface SceneOptions extends Pick<Place, "erl" | "ebin" | "count"> {
-  /** What is between the nodes and the service: a bridge, two with a trunk, or nothing, as within one cluster. */
+  /**
+   * What is between the nodes and the service: a bridge, two with a trunk, or nothing, as within one cluster.
+   */
   readonly way: "bridge" | "trunk" | "plain";
   /** Arguments of Node.js that make it run TypeScript. */
   readonly execArgv: readonly string[];
@@ -85,7 +87,10 @@ export class Scene {
     if (failed !== undefined) throw new Error(`${what}: ${failed}`);
   }
 
-  /** Asks the VM with the service, on a connection of our own: what its processes have lost, and how many of these it has. */
+  /**
+   * Asks the VM with the service, on a connection of our own: what its processes have lost, and how many of
+   * these it has.
+   */
   async ask(what: "lost" | "feeds" | "atoms"): Promise<number> {
     const answer = await ask(this.#observer, atom(what), ++this.#asked);
     if (what === "lost") return answer[0] === 106 ? 0 : elements(answer).length;
@@ -105,7 +110,8 @@ async function start(options: SceneOptions, stops: (() => Promise<unknown>)[]): 
     () => billing.close(),
   );
 
-  // a VM decodes a long message in one go, and meanwhile may let all other processes wait for the same scheduler
+  // a VM decodes a long message in one go, and meanwhile may let all other processes wait for the same
+  // scheduler
   const wake = ["+sfwi", "10"];
   const args = ["-noshell", "-name", TARGET, "-setcookie", "billing", "-start_epmd", "false", "-pa", ebin];
   const loopback = ["-kernel", "inet_dist_use_interface", "{127,0,0,1}"];

@@ -21,7 +21,10 @@ function missing(releases: readonly OtpRelease[]): string | undefined {
   }
 }
 
-/** Tests two connected clusters, under load in both directions, with one fault after the other. Only the nightly run goes beyond the first pair. */
+/**
+ * Tests two connected clusters, under load in both directions, with one fault after the other. Only the
+ * nightly run goes beyond the first pair.
+ */
 export function describeFaults(title: string, arrangement: Arrangement, all: readonly Pair[]): void {
   const pairs = isNightly ? all : all.slice(0, 1);
   describeNetwork(title, () => {

@@ -1,5 +1,5 @@
-// Two real clusters and the bridge between them, under load in both directions while something breaks: processes learn
-// of every loss, and nothing comes twice, out of order, or never.
+// Two real clusters and the bridge between them, under load in both directions while something breaks:
+// processes learn of every loss, and nothing comes twice, out of order, or never.
 import { describeFaults } from "./describe-faults.ts";
 import {
   BRIDGE_FAULTS,

@@ -103,8 +103,9 @@ export const pausedBridge = (bridge = 0, name = "the bridge"): Fault => ({
 });
 
 /**
- * While `during` runs a bridge ends, and another one has its place after it: pids of before are the same processes by its
- * state file, and never others. One that is killed may not have saved what is new, and then they are dead.
+ * While `during` runs a bridge ends, and another one has its place after it: pids of before are the same
+ * processes by its state file, and never others. One that is killed may not have saved what is new, and then
+ * they are dead.
  */
 async function replacedWhile(sides: Sides, isKilled: boolean, during: () => Promise<void>): Promise<void> {
   for (const member of sides.members) await member.checker.keep(sides.peersOf(member)[0]!);

@@ -1,5 +1,5 @@
-// Between two nodes that are mirrored to each other there are two connections, one in each cluster; to the nodes they are
-// one: when it is lost, monitors of nodes and processes fire in both.
+// Between two nodes that are mirrored to each other there are two connections, one in each cluster; to the
+// nodes they are one: when it is lost, monitors of nodes and processes fire in both.
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 

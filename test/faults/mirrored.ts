@@ -34,7 +34,10 @@ export function mirroring(
   ];
 }
 
-/** One bridge, through which these sides see the other's nodes as nodes of their own, and the others use routes. */
+/**
+ * One bridge, through which these sides see the other's nodes as nodes of their own, and the others use
+ * routes.
+ */
 function mirrored(shown: readonly Side[]): Arrangement {
   const isShown = ({ cluster }: Member): boolean => shown.includes(cluster);
   const routed = SIDES.filter((side) => !shown.includes(side));

@@ -1,5 +1,6 @@
-// Two real clusters which see each other's nodes as mirrors, under load in both directions while something breaks:
-// monitors of nodes and processes report every loss, and no message is duplicated, reordered or missing.
+// Two real clusters which see each other's nodes as mirrors, under load in both directions while something
+// breaks: monitors of nodes and processes report every loss, and no message is duplicated, reordered or
+// missing.
 import { describeFaults } from "./describe-faults.ts";
 import { BRIDGE_FAULTS, type Fault, NODE_FAULTS, SHORT_FAULTS, shortlyPausedBridge } from "./faults.ts";
 import { MIRROR_FAULTS } from "./mirror-faults.ts";

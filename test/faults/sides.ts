@@ -32,8 +32,8 @@ export interface Arrangement {
 }
 
 /**
- * Two clusters of two real nodes each, which share nothing, and what joins them: every node and bridge on a host of its
- * own, with its own epmd. The checkers of each side put a load on those of the other.
+ * Two clusters of two real nodes each, which share nothing, and what joins them: every node and bridge on a
+ * host of its own, with its own epmd. The checkers of each side put a load on those of the other.
  */
 export class Sides {
   readonly network: Network;

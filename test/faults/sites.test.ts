@@ -1,5 +1,5 @@
-// Two real clusters, a bridge beside each, and a trunk over WebSocket between the bridges, under load in both directions
-// while something breaks: processes notice only what lasts longer than the grace time.
+// Two real clusters, a bridge beside each, and a trunk over WebSocket between the bridges, under load in both
+// directions while something breaks: processes notice only what lasts longer than the grace time.
 import { describeFaults } from "./describe-faults.ts";
 import { NODE_FAULTS, SHORT_FAULTS } from "./faults.ts";
 import { SHORT_SITE_FAULTS, SITE_FAULTS } from "./site-faults.ts";

@@ -1,4 +1,5 @@
-// Two sites on a line that is slow, distant and changing. One node floods it all the time, and another must lose nothing.
+// Two sites on a line that is slow, distant and changing. One node floods it all the time, and another must
+// lose nothing.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

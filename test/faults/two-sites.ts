@@ -9,8 +9,8 @@ import type { Arrangement, Between } from "./sides.ts";
 export const TRUNK_PORT = 8443;
 
 /**
- * Milliseconds: a silent wire is given up long before nodes count as lost, and what was under way not before a wire can
- * be there again.
+ * Milliseconds: a silent wire is given up long before nodes count as lost, and what was under way not before
+ * a wire can be there again.
  */
 const LIMITS = "{ keep_alive_ms: 400, silence_ms: 1500, handshake_ms: 1000, grace_ms: 8000 }";
 const SECRET = "the same for both of these sites";

@@ -11,7 +11,10 @@ const table = (name: string): string[] => [
   `add chain inet ${name} in { type filter hook input priority 0; }`,
   `add chain inet ${name} out { type filter hook output priority 0; }`,
 ];
-/** Drops incoming packets. A rule for outgoing ones would report an error to the sender, unlike a broken cable. */
+/**
+ * Drops incoming packets. A rule for outgoing ones would report an error to the sender, unlike a broken
+ * cable.
+ */
 const deaf = (others: readonly NetworkHost[]): string =>
   [...table(CUT), ...others.map(({ address }) => `add rule inet ${CUT} in ip saddr ${address} drop`)].join(
     "; ",
@@ -45,8 +48,8 @@ export function mend(host: NetworkHost, others: readonly NetworkHost[]): Promise
 }
 
 /**
- * Of so many packets that a host sends to a port one, by chance, does not get there: its connection is reset, and the
- * other end notices it when it sends something.
+ * Of so many packets that a host sends to a port one, by chance, does not get there: its connection is reset,
+ * and the other end notices it when it sends something.
  */
 export async function resetAtRandom(host: NetworkHost, port: number, packets: number): Promise<void> {
   const rule = `tcp dport ${port} numgen random mod ${packets} == 0 reject with tcp reset`;

@@ -10,15 +10,18 @@ export { command };
 
 const COOKIE = "mesh_biscuit";
 
-// Prints what the node is connected to whenever that changes, and how many processes run for others by erpc, so that
-// the test needs no connection to the node.
+// Prints what the node is connected to whenever that changes, and how many processes run for others by erpc,
+// so that the test needs no connection to the node.
 const OBSERVER = `spawn(fun() -> (fun Loop(Last) ->
   Servants = [P || P <- processes(), process_info(P, initial_call) =:= {initial_call, {erpc, execute_call, 4}}],
   Now = {lists:sort(nodes()), lists:sort(nodes(hidden)), length(Servants)},
   Now =:= Last orelse io:format("seen ~0p ~0p ~b~n", tuple_to_list(Now)),
   timer:sleep(20), Loop(Now) end)(none) end).`;
 
-/** A host with an epmd, a BEAM node `app@<address>` and an `isthmus form`; each is started and ended by itself. */
+/**
+ * A host with an epmd, a BEAM node `app@<address>` and an `isthmus form`; each is started and ended by
+ * itself.
+ */
 export class Member {
   readonly node: string;
   readonly host: NetworkHost;
@@ -152,7 +155,10 @@ export function isMesh(...groups: readonly (readonly Member[])[]): boolean {
   );
 }
 
-/** Waits until a mesh has been there for a while: after a partition `global` of OTP 25 and later may part nodes once more. */
+/**
+ * Waits until a mesh has been there for a while: after a partition `global` of OTP 25 and later may part
+ * nodes once more.
+ */
 export async function stays(mesh: readonly Member[]): Promise<void> {
   let since = Date.now();
   await until(() => {

@@ -18,7 +18,10 @@ const LOSSES = [
   /^The global_name_server locker process received an unexpected message:\s+\{\{#Ref<[\d.]+>,'[^']+'\},(true|false)\}$/,
 ];
 
-/** A {@link Member} that can have any name, share its host with others, and be parted from all nodes on demand. */
+/**
+ * A {@link Member} that can have any name, share its host with others, and be parted from all nodes on
+ * demand.
+ */
 export class Peer extends Member {
   override readonly node: string;
   readonly #part: string;
@@ -66,7 +69,9 @@ export class Peer extends Member {
     await until(() => isMesh([this]), `${this.node} is alone`);
   }
 
-  /** Errors, crashes and warnings that its BEAMs reported since this was called last, but for losses of nodes. */
+  /**
+   * Errors, crashes and warnings that its BEAMs reported since this was called last, but for losses of nodes.
+   */
   takeReports(): string[] {
     const said = this.#said + this.beam.output.slice(this.#read);
     this.#said = "";

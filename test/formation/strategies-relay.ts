@@ -11,8 +11,9 @@ export interface Place {
   readonly port: number;
 }
 
-// Runs on a host of the network. What comes to one of its addresses, TCP or UDP, goes through a Unix socket, which has a
-// path and so knows no networks: tcp to <folder>/<address>, each datagram to <folder>/<address>.udp and back.
+// Runs on a host of the network. What comes to one of its addresses, TCP or UDP, goes through a Unix socket,
+// which has a path and so knows no networks: tcp to <folder>/<address>, each datagram to
+// <folder>/<address>.udp and back.
 const PROGRAM = `
 const { connect, createServer } = require("node:net");
 const { createSocket } = require("node:dgram");

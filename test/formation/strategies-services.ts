@@ -45,7 +45,10 @@ export function startRancher(addresses: ReadonlySet<string>): Promise<HttpServic
 
 export const DIGITALOCEAN = { token: "dop_v1_of_the_test", tag: "app" } as const;
 
-/** DigitalOcean's API, which has a droplet with the tag at each of `addresses`, one on each page, and another without. */
+/**
+ * DigitalOcean's API, which has a droplet with the tag at each of `addresses`, one on each page, and another
+ * without.
+ */
 export function startDigitalOcean(addresses: ReadonlySet<string>): Promise<HttpService> {
   return serve((request, answer) => {
     const { pathname, searchParams, search } = new URL(request.url ?? "/", "http://any");

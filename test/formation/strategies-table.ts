@@ -78,7 +78,10 @@ export async function startServices(host: NetworkHost, folder: string): Promise<
 export interface Source {
   /** The strategy's options, in a configuration that is to name these nodes if it names any. */
   config(peers: readonly Peer[]): Readonly<Record<string, unknown>>;
-  /** Makes a node known to the service, and takes it out. Without these nodes become known as {@link Row.known} says. */
+  /**
+   * Makes a node known to the service, and takes it out. Without these nodes become known as
+   * {@link Row.known} says.
+   */
   enter?(peer: Peer): void | Promise<void>;
   leave?(peer: Peer): void | Promise<void>;
   close?(): void | Promise<void>;
@@ -90,7 +93,10 @@ export interface Row {
   readonly strategy: string;
   /** Names of the nodes: by address, as pods of a stateful set, or several of one host. */
   readonly named: "by address" | "as pods" | "on one host";
-  /** How a node becomes known: by an entry in the service, by its sidecar, by configuration, or because it runs. */
+  /**
+   * How a node becomes known: by an entry in the service, by its sidecar, by configuration, or because it
+   * runs.
+   */
   readonly known: "by entry" | "by sidecar" | "by configuration" | "by itself";
   /** @param folder empty, for this row alone */
   open(services: Services, folder: string): Source | Promise<Source>;

@@ -116,7 +116,9 @@ class Trial {
     expect(c.nodes).toEqual([]);
   }
 
-  /** A third node becomes known. The sidecars of the others connect it, unless its own sidecar announces it. */
+  /**
+   * A third node becomes known. The sidecars of the others connect it, unless its own sidecar announces it.
+   */
   async join(): Promise<void> {
     const [a, b, c] = this.#trio;
     const { known } = this.#row;
@@ -144,7 +146,10 @@ class Trial {
     await this.#allKnowAll();
   }
 
-  /** One is cut off from the others for longer than the net tick, or, where all are on one host, hangs for so long. */
+  /**
+   * One is cut off from the others for longer than the net tick, or, where all are on one host, hangs for so
+   * long.
+   */
   async heal(): Promise<void> {
     const [a, b, c] = this.#trio;
     const cut = this.#row.named !== "on one host";
@@ -160,8 +165,8 @@ class Trial {
   }
 
   /**
-   * One is known no more. As it lives it is not disconnected; when it has stopped and starts again, without a sidecar,
-   * no node connects it.
+   * One is known no more. As it lives it is not disconnected; when it has stopped and starts again, without a
+   * sidecar, no node connects it.
    */
   async leave(): Promise<void> {
     const [a, b, c] = this.#trio;
@@ -203,7 +208,10 @@ class Trial {
     expect(c.views.flat()).toEqual([]);
   }
 
-  /** What every BEAM is connected to is what it must be, also when the sidecars have ended, and none has complained. */
+  /**
+   * What every BEAM is connected to is what it must be, also when the sidecars have ended, and none has
+   * complained.
+   */
   async end(): Promise<void> {
     const [a, b, c] = this.#trio;
     for (const peer of [a, b]) {
@@ -234,7 +242,10 @@ class Trial {
     this.times[step] = Math.round(performance.now() - startedAt);
   }
 
-  /** Waits until every sidecar is there and has discovered both others: one that has not was not needed for the mesh. */
+  /**
+   * Waits until every sidecar is there and has discovered both others: one that has not was not needed for
+   * the mesh.
+   */
   async #allKnowAll(): Promise<void> {
     const knows = ({ form, hidden }: Peer): boolean => {
       const session = form.output.slice(form.output.lastIndexOf("local node connected"));

@@ -1,6 +1,9 @@
 const SLOTS = 2048;
 
-/** Rewrites frames for a connection with an atom cache, also as no BEAM does: an atom may have several numbers and slots. */
+/**
+ * Rewrites frames for a connection with an atom cache, also as no BEAM does: an atom may have several numbers
+ * and slots.
+ */
 export class AtomCache {
   readonly #slots = new Map<string, number>();
   #atoms = 0;

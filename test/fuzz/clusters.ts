@@ -10,7 +10,10 @@ import type { Allowed } from "./inputs.ts";
 export type Side = "a" | "b";
 
 export const BRIDGE = "bridge@127.0.0.1";
-/** Registered names of the judges. The first is for the connection whose framing is right, the others for wrong ones. */
+/**
+ * Registered names of the judges. The first is for the connection whose framing is right, the others for
+ * wrong ones.
+ */
 export const JUDGES = ["judge", ...Array.from({ length: 8 }, (_, i) => `rough${i + 1}`)];
 
 /** Two clusters of one BEAM each, with judges on both, and a bridge between them. */

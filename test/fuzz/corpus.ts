@@ -4,7 +4,10 @@ const VECTORS = new URL("../vectors/", import.meta.url);
 /** Most bytes of a term: longer ones would take most of the time. */
 const LONGEST = 4096;
 
-/** Terms that BEAMs wrote or were given to read: the messages of the recorded streams, and the vectors of the codec. */
+/**
+ * Terms that BEAMs wrote or were given to read: the messages of the recorded streams, and the vectors of the
+ * codec.
+ */
 export function recordedTerms(): readonly Buffer[] {
   const found = new Map<string, Buffer>();
   const keep = (term: Buffer): void => {
@@ -28,7 +31,10 @@ export function recordedTerms(): readonly Buffer[] {
   return [...found.values()];
 }
 
-/** The message of a frame with its atoms written out; undefined for a frame without a message or with a fragment of one. */
+/**
+ * The message of a frame with its atoms written out; undefined for a frame without a message or with a
+ * fragment of one.
+ */
 function messageOf(frame: Buffer, cache: Buffer[]): Buffer | undefined {
   const kind = frame[1];
   if (frame[0] !== 131 || (kind !== 68 && kind !== 69)) return undefined;
@@ -59,7 +65,9 @@ function messageOf(frame: Buffer, cache: Buffer[]): Buffer | undefined {
   return Buffer.concat(parts);
 }
 
-/** Where the term at `at` ends. Appends its bytes to `parts`, with atoms in place of references to the cache. */
+/**
+ * Where the term at `at` ends. Appends its bytes to `parts`, with atoms in place of references to the cache.
+ */
 export function copyTerm(bytes: Buffer, at: number, atoms: readonly Buffer[], parts: Buffer[]): number {
   const tag = bytes[at]!;
   if (tag === 82) {

@@ -11,8 +11,8 @@ export interface FeedOptions {
   /** The cluster that the inputs come from. */
   readonly from: Side;
   /**
-   * One of {@link JUDGES}. For all but the first, control messages and framing are wrong, too: the connection may be closed
-   * for it, and is opened again.
+   * One of {@link JUDGES}. For all but the first, control messages and framing are wrong, too: the connection
+   * may be closed for it, and is opened again.
    */
   readonly judge: string;
   readonly seed: number;
@@ -56,7 +56,10 @@ const SILENT = "the judge does not answer any more";
 const CREATION = 77;
 const FLAGS = PASS_THROUGH | 0x60_0000_0000n;
 const ATOM_CACHE = 0x2000n;
-/** With this flag and an atom cache, the bridge would take the peer for a BEAM, and wait for it to run a lookup. */
+/**
+ * With this flag and an atom cache, the bridge would take the peer for a BEAM, and wait for it to run a
+ * lookup.
+ */
 const SPAWN = 1n << 32n;
 
 /** Sends inputs through the bridge, and learns from their judge what became of each. */
@@ -272,7 +275,10 @@ export class Feed {
     }
   }
 
-  /** Verdicts about the latest inputs up to `last`. There are fewer than inputs when a mark is lost, or an answer. */
+  /**
+   * Verdicts about the latest inputs up to `last`. There are fewer than inputs when a mark is lost, or an
+   * answer.
+   */
   #judged(last: number, verdicts: Buffer): void {
     this.#last = last;
     let inputs = 0;

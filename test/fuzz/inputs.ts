@@ -1,12 +1,16 @@
 import { type Known, RandomTerms } from "../support/random-terms.ts";
 
-/** The one class of messages that the policy lets through, as rules name it; `all` where the clusters trust each other. */
+/**
+ * The one class of messages that the policy lets through, as rules name it; `all` where the clusters trust
+ * each other.
+ */
 export type Allowed = "info" | "call" | "cast" | "reply" | "all";
 
 /**
- * Control messages by their number: one letter for each element, and `+` for a payload. Variants of 37 come after it.
- * f sender, t judge's pid, n its name, w either, a its alias, e empty atom, r reference, k trace token, x any term,
- * g group leader, m function, o options, i number of an unlink, l flags of a spawn, v what was spawned; digits: that number
+ * Control messages by their number: one letter for each element, and `+` for a payload. Variants of 37 come
+ * after it. f sender, t judge's pid, n its name, w either, a its alias, e empty atom, r reference, k trace
+ * token, x any term, g group leader, m function, o options, i number of an unlink, l flags of a spawn, v what
+ * was spawned; digits: that number
  */
 type Shape = readonly [number, string];
 const SHAPES: readonly Shape[] = [

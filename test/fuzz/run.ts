@@ -48,7 +48,9 @@ export class Fuzzer {
   broken = 0;
   readonly #recorded = recordedTerms();
 
-  /** Sends the inputs from `first` to `end` each way, and wrong frames over other connections all the while. */
+  /**
+   * Sends the inputs from `first` to `end` each way, and wrong frames over other connections all the while.
+   */
   async round(setup: Setup, first: number, end: number): Promise<void> {
     const clusters = await startClusters(setup);
     const places = (["a", "b"] as const).flatMap((from) => JUDGES.map((judge) => ({ from, judge })));
@@ -166,7 +168,10 @@ export class Fuzzer {
     else this.failures.set(key, { what, count: 1, example, came, ...feed?.describe(example!.index) });
   }
 
-  /** A paragraph for each failure, with the first input that did it, what OTP reads in its message, and what came. */
+  /**
+   * A paragraph for each failure, with the first input that did it, what OTP reads in its message, and what
+   * came.
+   */
   async report(): Promise<string[]> {
     const failures = [...this.failures.values()];
     if (failures.length === 0) return [];

@@ -1,4 +1,6 @@
-/** The control messages of the protocol, without those that no release sends any more, and the tags of terms. */
+/**
+ * The control messages of the protocol, without those that no release sends any more, and the tags of terms.
+ */
 const OPCODES = [1, 2, 3, 4, 6, 7, 8, 12, 13, 16, 18, ...from(19, 37)];
 const TAGS = [67, 70, 77, 80, 82, 88, 89, 90, ...from(97, 121)];
 

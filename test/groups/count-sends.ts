@@ -4,8 +4,10 @@ import { Pid } from "@isthmus/etf";
 import { vi } from "vitest";
 
 /**
- * Counts the messages to pids that a bridge receives from a cluster. A spy's recorded calls would all show one reused signal.
- * @param text a string that a message must contain, to leave out the messages that two bridges exchange by themselves
+ * Counts the messages to pids that a bridge receives from a cluster. A spy's recorded calls would all show
+ * one reused signal.
+ * @param text a string that a message must contain, to leave out the messages that two bridges exchange by
+ * themselves
  */
 export function countSends(bridge: Bridge, cluster: string, text = ""): () => number {
   const router = bridge.router(cluster);

@@ -1,5 +1,5 @@
-// Programs that wait must stay alive, and programs that do not must exit. Each runs as its own process with the built
-// packages, because the test runner would keep it alive.
+// Programs that wait must stay alive, and programs that do not must exit. Each runs as its own process with
+// the built packages, because the test runner would keep it alive.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

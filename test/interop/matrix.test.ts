@@ -28,7 +28,9 @@ function oldForms(release: number): bigint {
 const TRANSPORTS = ["TCP", "TLS"] as const;
 type Transport = (typeof TRANSPORTS)[number];
 
-/** One BEAM, for all cells of its release and transport; and connections that say nothing while the others do. */
+/**
+ * One BEAM, for all cells of its release and transport; and connections that say nothing while the others do.
+ */
 class Lab {
   readonly otp: Otp;
   readonly transport: Transport;

@@ -597,7 +597,8 @@ eachOtp("a topic of Phoenix.PubSub, whose protocol is simulated with pg", ({ otp
       .poll(() => received.toSorted(), SOON)
       .toEqual(["one news #{n => 1} Elixir.Phoenix.PubSub", "other news #{n => 1} Elixir.Phoenix.PubSub"]);
     received.length = 0;
-    // the second group of the pool, which the other node has joined without being told, and then one node by name
+    // the second group of the pool, which the other node has joined without being told, and then one node by
+    // name
     const second = `length(pg:get_members(${SCOPE}, 'Elixir.MyApp.PubSub.Adapter_2') -- pg:get_local_members(${SCOPE}, 'Elixir.MyApp.PubSub.Adapter_2'))`;
     await expect.poll(() => beam.eval(second), SOON).toBe("2");
     await broadcast("'Elixir.MyApp.PubSub.Adapter_2'", forward("news", "2"));

@@ -68,7 +68,9 @@ const start = () => console.log("started");`,
   "packages/wire/README.md": { printed: ["NODE_NAME_INVALID"] },
 };
 
-/** Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance. */
+/**
+ * Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance.
+ */
 const ELSEWHERE =
   /^README|^docs\/(guides\/discovery|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 

@@ -44,7 +44,10 @@ async function wait(condition: () => boolean, what: string): Promise<void> {
   });
 }
 
-/** Runs one command. One that ends with `&` keeps running, and `sleep` waits until it has printed the text of the comment. */
+/**
+ * Runs one command. One that ends with `&` keeps running, and `sleep` waits until it has printed the text of
+ * the comment.
+ */
 async function run(line: string, expected: string): Promise<void> {
   const [, text = "", ends, comment = ""] = /^([\s\S]*?)( &)?(?: +# (.*))?$/.exec(line)!;
   if (text.startsWith("sleep ")) {

@@ -135,7 +135,10 @@ function spoken({ node, rest }: Half, flags: bigint): Spoken {
   return said;
 }
 
-/** The flags of `{37, Flags, ...}` are in the bytes behind the number, which every BEAM writes as small integers. */
+/**
+ * The flags of `{37, Flags, ...}` are in the bytes behind the number, which every BEAM writes as small
+ * integers.
+ */
 function nameOf(signal: Signal, bytes: Buffer, start: number): string {
   if (signal.op !== 37) return String(signal.op);
   const at = bytes.indexOf(Buffer.from([97, 37, 97]), start);

@@ -1,4 +1,5 @@
-// A release that runs as a daemon has `run_erl` in place of a terminal, and its `user` writes to that program's log.
+// A release that runs as a daemon has `run_erl` in place of a terminal, and its `user` writes to that
+// program's log.
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// The promise: an Erlang team that follows docs/guides/erlang.md can restart each node and bridge without a failed call.
+// The promise: an Erlang team that follows docs/guides/erlang.md can restart each node and bridge without a
+// failed call.
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -152,7 +153,8 @@ describeNetwork("the Erlang starter", () => {
         const [check, serve] = fromGuide("erlang", "isthmus run").trim().split("\n");
         const peers = { BILLING_HOSTS: addresses(0), SHOP_HOSTS: addresses(2) };
 
-        // The machine's own identity is the same in each namespace, so the admin port tells the bridges apart.
+        // The machine's own identity is the same in each namespace, so the admin port tells the bridges
+        // apart.
         const bridges: OwnedProcess[] = [];
         async function startBridge(at: number, ISTHMUS = command) {
           bridges[at]?.signal("SIGTERM");

@@ -1,4 +1,5 @@
-// Follows the manual with real `mix release` builds. The configurations and code come from its pages, unchanged.
+// Follows the manual with real `mix release` builds. The configurations and code come from its pages,
+// unchanged.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

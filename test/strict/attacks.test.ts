@@ -1,4 +1,5 @@
-// Which attacks the strict module stops by itself, and which need the second guard. SECURITY.md lists the latter.
+// Which attacks the strict module stops by itself, and which need the second guard. SECURITY.md lists the
+// latter.
 import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -37,7 +38,10 @@ beforeAll(async () => {
 });
 afterAll(() => clusters.stop());
 
-/** How many messages an attack gets to `sink`, which stands for any unexported process, or to the exported `app_sink`. */
+/**
+ * How many messages an attack gets to `sink`, which stands for any unexported process, or to the exported
+ * `app_sink`.
+ */
 async function arriving(attack: string): Promise<number> {
   await billing.eval("[isthmus_probe:forget(One) || One <- [sink, app_sink]]");
   await shop.eval(`${attack}, gen_server:cast(App, done), Broadcast(done)`);

@@ -1,7 +1,8 @@
-// The promise: whatever another cluster sends, no function that it names runs on our nodes, and under `strict` no throw changes a
-// caller's state. If that cluster is untrusted, our nodes never even learn an atom that it has made up, and get
-// no shape that would keep them busy. Meanwhile, every call of a neighbour in that cluster succeeds.
-// `partner.exs` generates the terms, and `home.exs` uses them as an ordinary Elixir application would.
+// The promise: whatever another cluster sends, no function that it names runs on our nodes, and under
+// `strict` no throw changes a caller's state. If that cluster is untrusted, our nodes never even learn an
+// atom that it has made up, and get no shape that would keep them busy. Meanwhile, every call of a neighbour
+// in that cluster succeeds. `partner.exs` generates the terms, and `home.exs` uses them as an ordinary Elixir
+// application would.
 import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";

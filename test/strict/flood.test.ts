@@ -1,4 +1,5 @@
-// The promise: under the chart's heap limit, an untrusted cluster's denied calls need little memory, and allowed calls go on.
+// The promise: under the chart's heap limit, an untrusted cluster's denied calls need little memory, and
+// allowed calls go on.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { BridgeCommands } from "../support/bridge-command.ts";
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";

@@ -1,5 +1,6 @@
-// Sends random and mutated signals of every kind through a strict bridge without its second guard. A real BEAM judges what
-// arrives (test/erlang/isthmus_strict_judge.erl). ISTHMUS_STRICT_SIGNALS and ISTHMUS_FIRST_SEED make a longer or another run.
+// Sends random and mutated signals of every kind through a strict bridge without its second guard. A real
+// BEAM judges what arrives (test/erlang/isthmus_strict_judge.erl). ISTHMUS_STRICT_SIGNALS and
+// ISTHMUS_FIRST_SEED make a longer or another run.
 import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";

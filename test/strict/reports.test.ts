@@ -1,4 +1,5 @@
-// The promise: what an exported function logs, prints or fails with reaches the log of its own node, and nobody else.
+// The promise: what an exported function logs, prints or fails with reaches the log of its own node, and
+// nobody else.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";

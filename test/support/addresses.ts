@@ -1,10 +1,14 @@
-// Linux answers on all of 127.0.0.0/8, but macOS only on 127.0.0.1, and many containers have no IPv6. A test that needs more asks here.
+// Linux answers on all of 127.0.0.0/8, but macOS only on 127.0.0.1, and many containers have no IPv6. A test
+// that needs more asks here.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { peersRequired } from "./peers.ts";
 
-/** Whether a server can listen on each of these addresses. The full check skips nothing, so there the answer is always yes. */
+/**
+ * Whether a server can listen on each of these addresses. The full check skips nothing, so there the answer
+ * is always yes.
+ */
 export async function canListenOn(...hosts: readonly string[]): Promise<boolean> {
   if (peersRequired) return true;
   try {
@@ -19,7 +23,10 @@ export async function canListenOn(...hosts: readonly string[]): Promise<boolean>
   }
 }
 
-/** Whether a broadcast to this address comes back to this machine. In the full check, the answer is always yes. */
+/**
+ * Whether a broadcast to this address comes back to this machine. In the full check, the answer is always
+ * yes.
+ */
 export async function canBroadcastTo(address: string): Promise<boolean> {
   if (peersRequired) return true;
   const socket = createSocket("udp4").bind(0);

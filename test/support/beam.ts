@@ -36,18 +36,21 @@ export interface Beam {
   /** Resolves when the node has exited, for any reason. */
   readonly exited: Promise<unknown>;
   /**
-   * Evaluates Erlang expressions on the node, one call at a time. As in a shell, all calls run in the same process and share
-   * their variable bindings. The harness leaves that process's mailbox alone.
+   * Evaluates Erlang expressions on the node, one call at a time. As in a shell, all calls run in the same
+   * process and share their variable bindings. The harness leaves that process's mailbox alone.
    * @param expression "A = 1, B = A + 1"; the final dot may be left out
    * @returns the value of the last expression, formatted on one line with ~0tp
-   * @throws EvaluationError if the expression fails or exceeds `timeoutMs` (default 30 seconds). After a timeout, a new
-   *   process takes over the bindings.
+   * @throws EvaluationError if the expression fails or exceeds `timeoutMs` (default 30 seconds). After a
+   *   timeout, a new process takes over the bindings.
    */
   eval(expression: string, options?: { readonly timeoutMs?: number | undefined }): Promise<string>;
   /** Freezes the node with SIGSTOP until `resume`. Its connections stay open. */
   pause(): Promise<void>;
   resume(): void;
-  /** Stops the node at once and waits for it to exit. Safe to call twice. For an orderly shutdown, use `eval("init:stop()")`. */
+  /**
+   * Stops the node at once and waits for it to exit. Safe to call twice. For an orderly shutdown, use
+   * `eval("init:stop()")`.
+   */
   stop(): Promise<void>;
   /** Sends SIGKILL and waits for the node to exit. */
   kill(): Promise<void>;
@@ -56,7 +59,10 @@ export interface Beam {
 /** Thrown when an expression fails, times out, or its node goes down. */
 export class EvaluationError extends Error {
   override readonly name = "EvaluationError";
-  /** "class:reason" as in "error:{badmatch,2}", "syntax:...", "evaluator_died:reason", "timeout" or "nodedown". */
+  /**
+   * "class:reason" as in "error:{badmatch,2}", "syntax:...", "evaluator_died:reason", "timeout" or
+   * "nodedown".
+   */
   readonly reason: string;
 
   constructor(node: string, expression: string, reason: string, details: string) {

@@ -32,7 +32,10 @@ function clustersOf(text: string): string {
   return `clusters:\n${entries.join("")}${far === undefined ? "" : trunk}`;
 }
 
-/** Whatever is not recognized counts as a part of a bridge's file, so a misspelled key cannot hide a block from the tests. */
+/**
+ * Whatever is not recognized counts as a part of a bridge's file, so a misspelled key cannot hide a block
+ * from the tests.
+ */
 function complete(text: string, place: string): Example[] {
   const has = (key: string): boolean => new RegExp(`^${key}:`, "m").test(text);
   const isForKubernetes = has("apiVersion") || has("env") || has("replicas");

@@ -5,16 +5,25 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** A service instance in the format of Consul's agent API: `{ ID, Name, Address, Port, Tags, Meta, Check }`. */
+/**
+ * A service instance in the format of Consul's agent API: `{ ID, Name, Address, Port, Tags, Meta, Check }`.
+ */
 export type ServiceEntry = Readonly<Record<string, unknown>> & { readonly Name: string };
 
-/** A real Consul server and agent in one, on loopback, that refuses clients without a token. It keeps nothing on disk. */
+/**
+ * A real Consul server and agent in one, on loopback, that refuses clients without a token. It keeps nothing
+ * on disk.
+ */
 export interface Consul {
   readonly url: string;
   /** A token with all permissions. */
   readonly token: string;
   readonly output: string;
-  /** A request with the token; `path` starts after `/v1`. @returns the JSON. @throws for a status other than 2xx */
+  /**
+   * A request with the token; `path` starts after `/v1`.
+   * @returns the JSON.
+   * @throws for a status other than 2xx
+   */
   request(method: "GET" | "PUT" | "DELETE", path: string, body?: unknown): Promise<unknown>;
   register(entry: ServiceEntry): Promise<void>;
   deregister(id: string): Promise<void>;

@@ -65,7 +65,8 @@ function running(child: OwnedProcess, port: number): Epmd {
 // epmd answers NAMES_REQ with its own port number, which distinguishes it from other programs.
 async function answers(child: OwnedProcess, port: number): Promise<boolean> {
   for (const end = Date.now() + 30_000; child.running && Date.now() < end; await sleep(10)) {
-    // If the port was taken, the answer came from another epmd. So also check that our process owns the socket.
+    // If the port was taken, the answer came from another epmd. So also check that our process owns the
+    // socket.
     if ((await namesPort(port)) === port && isListener(child.pid, port)) return true;
   }
   await child.kill();
@@ -85,7 +86,10 @@ function namesPort(port: number): Promise<number | undefined> {
   });
 }
 
-/** Whether the process owns the socket that listens on the port. This can only be checked on Linux, through /proc. */
+/**
+ * Whether the process owns the socket that listens on the port. This can only be checked on Linux, through
+ * /proc.
+ */
 function isListener(pid: number, port: number): boolean {
   if (!existsSync("/proc/self/fd")) return true;
   try {

@@ -1,6 +1,8 @@
 import { onTestFinished, vi } from "vitest";
 
-/** The ordinary ways in which an application's callback fails. Vitest fails a run that leaves one uncaught. */
+/**
+ * The ordinary ways in which an application's callback fails. Vitest fails a run that leaves one uncaught.
+ */
 export const FAILURES: readonly (readonly [string, () => unknown])[] = [
   [
     "throws",

@@ -24,7 +24,9 @@ export class FakeClock implements Clock {
     };
   }
 
-  /** Advances the time and runs each timer when it is due, including timers that are started along the way. */
+  /**
+   * Advances the time and runs each timer when it is due, including timers that are started along the way.
+   */
   advance(ms: number): void {
     const end = this.#now + ms;
     for (;;) {

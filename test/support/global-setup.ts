@@ -1,4 +1,5 @@
-// Runs once before the tests with real peers: finds the Erlang/OTP releases and compiles test/erlang for each.
+// Runs once before the tests with real peers: finds the Erlang/OTP releases and compiles test/erlang for
+// each.
 import { execFile } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";

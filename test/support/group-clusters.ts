@@ -34,7 +34,10 @@ export class Clusters {
     return beam;
   }
 
-  /** Starts a bridge between clusters, which connects to the nodes that there are, and to the other bridges `meets`. */
+  /**
+   * Starts a bridge between clusters, which connects to the nodes that there are, and to the other bridges
+   * `meets`.
+   */
   async bridge(
     clusters: readonly string[],
     options: Partial<BridgeOptions>,
@@ -138,7 +141,9 @@ export async function startScope(on: Beam, scope = "pg"): Promise<void> {
   await on.eval(`element(1, pg:start(${scope}))`);
 }
 
-/** Starts a process that keeps what it gets, registered as `name`, and lets it join a group, an expression. */
+/**
+ * Starts a process that keeps what it gets, registered as `name`, and lets it join a group, an expression.
+ */
 export async function member(on: Beam, name: string, group: string, scope = "pg"): Promise<void> {
   await on.eval(`isthmus_probe:collect(${name}), pg:join(${scope}, ${group}, whereis(${name}))`);
 }

@@ -25,7 +25,10 @@ export interface Knot {
   readonly server: string;
   readonly pid: number;
   readonly output: string;
-  /** Applies a change in one transaction, and resolves once it is being served. @throws if a record in `unset` does not exist */
+  /**
+   * Applies a change in one transaction, and resolves once it is being served.
+   * @throws if a record in `unset` does not exist
+   */
   change(change: ZoneChange): Promise<void>;
   /** Freezes the server until `resume`, so that queries get no answer. */
   pause(): Promise<void>;

@@ -4,8 +4,8 @@ import { type IsthmusError, type Logger, silentLogger } from "@isthmus/wire";
 const HEADER = 8;
 
 /**
- * One end of a link that writes numbered records as fast as it may, and checks those that come: each once, in order, with all
- * its bytes.
+ * One end of a link that writes numbered records as fast as it may, and checks those that come: each once, in
+ * order, with all its bytes.
  */
 export class Ledger {
   /** "up", "suspended CODE", "resumed", "lost CODE", in order. */

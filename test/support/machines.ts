@@ -30,7 +30,10 @@ export function write(path: string, text: string, mode = 0o600): string {
   return path;
 }
 
-/** The release's application, which plays the shop or billing by its node name. TEST_CHILDREN holds the code of further children. */
+/**
+ * The release's application, which plays the shop or billing by its node name. TEST_CHILDREN holds the code
+ * of further children.
+ */
 const APPLICATION = `
 defmodule Billing.Orders do
   use GenServer

@@ -8,17 +8,24 @@ import { owned } from "./tidy.ts";
 export interface NetworkOptions {
   /** How many hosts there are, 1 to 99. */
   readonly hosts: number;
-  /** The first three octets of the addresses. Networks are isolated, so they can share a prefix. Default "10.77.0". */
+  /**
+   * The first three octets of the addresses. Networks are isolated, so they can share a prefix. Default
+   * "10.77.0".
+   */
   readonly prefix?: string | undefined;
   /** More names in every host's /etc/hosts, name to address. */
   readonly names?: Readonly<Record<string, string>> | undefined;
-  /** Files that programs on every host see in place of the machine's, path to content; the path must exist. */
+  /**
+   * Files that programs on every host see in place of the machine's, path to content; the path must exist.
+   */
   readonly files?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A host of a {@link Network}: a network namespace with `lo`, and `eth0` on the common bridge. */
 export interface NetworkHost {
-  /** "h1.test", "h2.test" and so on. Every host's /etc/hosts has this name and its short form, such as "h1". */
+  /**
+   * "h1.test", "h2.test" and so on. Every host's /etc/hosts has this name and its short form, such as "h1".
+   */
   readonly name: string;
   /** "10.77.0.11" for h1.test, "10.77.0.12" for h2.test... */
   readonly address: string;
@@ -38,18 +45,27 @@ export interface NetworkHost {
   /** Simulates an unplugged cable until `plug` is called. Connections are not closed. */
   unplug(): Promise<void>;
   plug(): Promise<void>;
-  /** Removes the interface and creates it again with the same addresses. Sockets on the old one are not closed. */
+  /**
+   * Removes the interface and creates it again with the same addresses. Sockets on the old one are not
+   * closed.
+   */
   replaceLink(): Promise<void>;
 }
 
 /** Hosts on one private network of this machine. The machine's own interfaces and routes are not touched. */
 export interface Network {
   readonly hosts: readonly NetworkHost[];
-  /** Drops all packets between hosts of different groups, until `heal` is called. Hosts in no group are not affected. */
+  /**
+   * Drops all packets between hosts of different groups, until `heal` is called. Hosts in no group are not
+   * affected.
+   */
   partition(...groups: readonly (readonly NetworkHost[])[]): Promise<void>;
   /** Ends every partition and plugs every host in. */
   heal(): Promise<void>;
-  /** Stops all processes on the hosts and removes the hosts. Safe to call twice. It also runs at the end of the test file. */
+  /**
+   * Stops all processes on the hosts and removes the hosts. Safe to call twice. It also runs at the end of
+   * the test file.
+   */
   stop(): Promise<void>;
 }
 
@@ -68,8 +84,8 @@ export function networksMissing(): string | undefined {
 }
 
 /**
- * `describe` for tests that need a network. If networks cannot be created, it adds one test that gives the reason.
- * That test fails if peers are required, and is skipped otherwise.
+ * `describe` for tests that need a network. If networks cannot be created, it adds one test that gives the
+ * reason. That test fails if peers are required, and is skipped otherwise.
  */
 export function describeNetwork(title: string, body: () => void): void {
   const missing = networksMissing();
@@ -86,7 +102,10 @@ export function describeNetwork(title: string, body: () => void): void {
 
 let networks = 0;
 
-/** Makes a network and waits until its links are up. IPv4 and IPv6, multicast and broadcast work between its hosts. */
+/**
+ * Makes a network and waits until its links are up. IPv4 and IPv6, multicast and broadcast work between its
+ * hosts.
+ */
 export async function startNetwork(options: NetworkOptions): Promise<Network> {
   await removeLeftovers();
   networks += 1;
@@ -274,8 +293,9 @@ class NamespaceHost implements NetworkHost {
     }
   }
 
-  // `ip netns exec` gives each process its own mount namespace. We bind-mount temporary files over the machine's files there,
-  // and unlink them before the program starts. So nothing is written to /etc/netns, and nothing is left behind.
+  // `ip netns exec` gives each process its own mount namespace. We bind-mount temporary files over the
+  // machine's files there, and unlink them before the program starts. So nothing is written to /etc/netns,
+  // and nothing is left behind.
   #inside(command: string, args: readonly string[]): string[] {
     const script =
       'while [ "$1" != -- ]; do f=$(mktemp) && printf %s "$2" >"$f" && chmod 644 "$f" && ' +

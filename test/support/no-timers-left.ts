@@ -5,7 +5,9 @@ import { afterAll } from "vitest";
 
 const globals = { setTimeout, setInterval };
 const { after } = systemClock;
-/** These are weak, because some tests check that an object can be collected. Node.js holds a pending timer. */
+/**
+ * These are weak, because some tests check that an object can be collected. Node.js holds a pending timer.
+ */
 const handles: WeakRef<NodeJS.Timeout>[] = [];
 const pending = new Set<Timer>();
 

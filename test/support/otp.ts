@@ -3,7 +3,10 @@ import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 
-/** 25 means the release in PATH, which may really be newer. The others are found through `ISTHMUS_OTP_<release>`. */
+/**
+ * 25 means the release in PATH, which may really be newer. The others are found through
+ * `ISTHMUS_OTP_<release>`.
+ */
 export type OtpRelease = 25 | 27 | 29;
 
 /** An installed Erlang/OTP release. */

@@ -69,7 +69,10 @@ export class OwnedProcess {
     this.#child.kill(signal);
   }
 
-  /** Sends SIGSTOP and waits until all threads have stopped, because some keep running briefly after the signal. */
+  /**
+   * Sends SIGSTOP and waits until all threads have stopped, because some keep running briefly after the
+   * signal.
+   */
   async pause(): Promise<void> {
     this.signal("SIGSTOP");
     while (this.running && !isStopped(this.pid)) await sleep(1);

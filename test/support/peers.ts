@@ -4,7 +4,10 @@ import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
 
 export type { Otp, OtpRelease } from "./otp.ts";
 
-/** Whether tests fail when a program that they need is missing, instead of being skipped. `npm test -- --all` sets this. */
+/**
+ * Whether tests fail when a program that they need is missing, instead of being skipped. `npm test -- --all`
+ * sets this.
+ */
 export const peersRequired: boolean = process.env["ISTHMUS_REQUIRE_PEERS"] === "1";
 
 /** The Erlang/OTP releases that are installed, oldest first. */
@@ -42,8 +45,8 @@ export function needsOtp({ skip, task }: TestContext, ...releases: OtpRelease[])
 }
 
 /**
- * Applies {@link availableOtp} to the numbers in a table for `each`. A row that would then only repeat another
- * is reported as skipped.
+ * Applies {@link availableOtp} to the numbers in a table for `each`. A row that would then only repeat
+ * another is reported as skipped.
  */
 export function availableRows<const Row extends readonly (OtpRelease | string)[]>(
   rows: readonly Row[],
@@ -58,8 +61,8 @@ export function availableRows<const Row extends readonly (OtpRelease | string)[]
 }
 
 /**
- * Takes the releases, or the rows with releases, on which a test only repeats itself. The nightly run uses all of
- * them. `--all` and a named file use one whose releases are installed, which the commit chooses.
+ * Takes the releases, or the rows with releases, on which a test only repeats itself. The nightly run uses
+ * all of them. `--all` and a named file use one whose releases are installed, which the commit chooses.
  */
 export function inTurn<const Variant extends OtpRelease | readonly (OtpRelease | string)[]>(
   variants: readonly Variant[],
@@ -76,8 +79,9 @@ export function skipRepetition(title: string): void {
 }
 
 /**
- * Calls `describe` once for each release. A missing release gets one test that gives the reason. That test fails if
- * {@link peersRequired} is set, and is skipped otherwise. It is always skipped for OTP 29, which Debian may not offer.
+ * Calls `describe` once for each release. A missing release gets one test that gives the reason. That test
+ * fails if {@link peersRequired} is set, and is skipped otherwise. It is always skipped for OTP 29, which
+ * Debian may not offer.
  */
 export function eachOtp(
   title: string,
@@ -98,10 +102,16 @@ export function eachOtp(
   }
 }
 
-/** The tests of the handshake, the term format, `pg` and OTP's own modules, and the attacks. Their results depend on the release. */
+/**
+ * The tests of the handshake, the term format, `pg` and OTP's own modules, and the attacks. Their results
+ * depend on the release.
+ */
 const DEPENDS_ON_RELEASE = /\/(dist-handshake|etf|interop|groups|attacks|policy|applications|support)\//;
 
-/** The full check uses the oldest release and the newest one that is installed, or one release that changes with the commit. */
+/**
+ * The full check uses the oldest release and the newest one that is installed, or one release that changes
+ * with the commit.
+ */
 function defaultReleases(): readonly OtpRelease[] {
   if (!DEPENDS_ON_RELEASE.test(expect.getState().testPath ?? "")) return inTurn([25, 27, 29]);
   return isNightly || "missing" in peerOf(29) ? [25, 27, 29] : [25, 29];

@@ -6,8 +6,8 @@ import { createServer, type Server, type Socket } from "node:net";
 export type Outcome = { readonly value: string } | { readonly reason: string; readonly where: string };
 
 /**
- * The control connection to a test node, whose other end is test/erlang/isthmus_probe.erl. It uses plain TCP on loopback,
- * so a test can still inspect a node whose distribution is broken.
+ * The control connection to a test node, whose other end is test/erlang/isthmus_probe.erl. It uses plain TCP
+ * on loopback, so a test can still inspect a node whose distribution is broken.
  */
 export class ProbeChannel {
   /** The address to pass to the node in the environment variable ISTHMUS_PROBE. */

@@ -1,5 +1,6 @@
-// A node without a logger writes its warnings to stderr, and many tests cause warnings on purpose. This hands those
-// lines to vitest, which knows the test that caused them, and in a quick run shows them only if that test fails.
+// A node without a logger writes its warnings to stderr, and many tests cause warnings on purpose. This hands
+// those lines to vitest, which knows the test that caused them, and in a quick run shows them only if that
+// test fails.
 import { afterAll } from "vitest";
 
 const { write } = process.stderr;

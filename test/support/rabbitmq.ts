@@ -96,7 +96,8 @@ export async function startRabbit(options: RabbitOptions): Promise<Rabbit> {
     await server.stop();
     rmSync(home, { recursive: true, force: true });
   };
-  // await_startup fails at once until the node is up. Each attempt starts a BEAM, so retry only once a second.
+  // await_startup fails at once until the node is up. Each attempt starts a BEAM, so retry only once a
+  // second.
   for (const end = Date.now() + 180_000; (await control("await_startup")).status !== 0; await sleep(1000)) {
     if (server.running && Date.now() < end) continue;
     await stop();

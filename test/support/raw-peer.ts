@@ -1,6 +1,7 @@
-// A peer that implements the distribution protocol itself, so that a test can send any bytes. It uses only the parts of
-// `isthmus conform` that are independent of our packages, because a bug shared with the bridge could hide a failure.
-// Terms are buffers in the external format, without the leading 131. Use `elements` to take them apart.
+// A peer that implements the distribution protocol itself, so that a test can send any bytes. It uses only
+// the parts of `isthmus conform` that are independent of our packages, because a bug shared with the bridge
+// could hide a failure. Terms are buffers in the external format, without the leading 131. Use `elements` to
+// take them apart.
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -12,7 +13,9 @@ export * from "../../packages/isthmus/src/conform/terms.ts";
 
 /** The flags of a hidden OTP 25 or 27 node, without the distribution header. Frames then start with 112. */
 export const PASS_THROUGH = 0xd_075f_5fbcn;
-/** The same flags plus the distribution header, the atom cache and fragments. Frames then start with 131, 68. */
+/**
+ * The same flags plus the distribution header, the atom cache and fragments. Frames then start with 131, 68.
+ */
 export const WITH_HEADER = 0xd_07df_7fbcn;
 const HEADER_FLAGS = 0x80_2000n;
 
@@ -28,7 +31,10 @@ export interface RawPeerOptions {
   readonly creation?: number;
   /** @default PASS_THROUGH */
   readonly flags?: bigint;
-  /** Like some foreign nodes, the peer ignores the bridge's lookup of OTP's own processes. Declining it saves the bridge's wait of a second. */
+  /**
+   * Like some foreign nodes, the peer ignores the bridge's lookup of OTP's own processes. Declining it saves
+   * the bridge's wait of a second.
+   */
   readonly declinesLookup?: boolean;
 }
 
@@ -48,7 +54,10 @@ export interface RawPeer {
   send(control: Buffer, body?: Buffer, token?: Buffer): void;
   /** Sends any bytes as one frame, with a length prefix. */
   frame(...parts: readonly Buffer[]): void;
-  /** Takes the first frame that matches out of `received`. @throws when the connection closes, or after `timeoutMs` */
+  /**
+   * Takes the first frame that matches out of `received`.
+   * @throws when the connection closes, or after `timeoutMs`
+   */
   take(matches?: (frame: Buffer) => boolean, timeoutMs?: number): Promise<Buffer>;
   /** Closes the connection, and waits for that. */
   end(): Promise<void>;

@@ -3,7 +3,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/lib/root.mjs";
 
-/** A mocked module must not have been loaded yet, and other files' garbage would disturb a measurement of memory. */
+/**
+ * A mocked module must not have been loaded yet, and other files' garbage would disturb a measurement of
+ * memory.
+ */
 const NEEDS_OWN_PROCESS = /vi\.mock\(|second-guard-off|memoryUsage\(\)[.;]|liveHeap\(\)/;
 
 /** The test files with real peers that cannot share a process with other files. */

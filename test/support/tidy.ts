@@ -7,7 +7,10 @@ const MARK = `ISTHMUS_TEST_FILE=${randomUUID()}`;
 /** The running processes that this test file has started. */
 export const owned = new Set<{ stop(): Promise<unknown> }>();
 
-/** The environment for child processes. It has no variables that affect Erlang, and has a marker that identifies this test file. */
+/**
+ * The environment for child processes. It has no variables that affect Erlang, and has a marker that
+ * identifies this test file.
+ */
 export const ENVIRONMENT: Readonly<Record<string, string>> = Object.fromEntries(
   [...Object.entries(process.env), MARK.split("=") as [string, string]].filter(
     (entry): entry is [string, string] =>
@@ -16,8 +19,8 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = Object.fromEntries(
 );
 
 /**
- * The processes, with their descendants, that have this file's marker in their environment, as "pid: command".
- * They are found through /proc, so the list is empty on systems other than Linux.
+ * The processes, with their descendants, that have this file's marker in their environment, as "pid:
+ * command". They are found through /proc, so the list is empty on systems other than Linux.
  */
 export function marked(): string[] {
   return processIds()

@@ -12,7 +12,8 @@ export interface SiteCertificate {
 
 /**
  * Makes an authority and a certificate for each name, with openssl.
- * @param names such as "north" or "127.0.0.1", which become DNS names, addresses too where they are some. That of "expired" has expired
+ * @param names such as "north" or "127.0.0.1", which become DNS names, addresses too where they are some.
+ * That of "expired" has expired
  */
 export function makeCertificates(...names: readonly string[]): SiteCertificate[] {
   const folder = mkdtempSync(join(tmpdir(), "isthmus-trunk-tls-"));

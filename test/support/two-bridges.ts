@@ -78,7 +78,10 @@ export function bothWays(here: RealCluster, there: string): RouteOptions[] {
   ]);
 }
 
-/** A bridge in the cluster `own`, joined with clusters of other sites: their names, and the sites that have them. */
+/**
+ * A bridge in the cluster `own`, joined with clusters of other sites: their names, and the sites that have
+ * them.
+ */
 export async function startSite(
   ends: Ends,
   own: RealCluster,
@@ -98,7 +101,10 @@ export async function startSite(
   return ends.add(bridge, (one) => one.close());
 }
 
-/** Cluster `shop` at site north, whose bridge connects to that of cluster `billing` at site south, through a proxy. */
+/**
+ * Cluster `shop` at site north, whose bridge connects to that of cluster `billing` at site south, through a
+ * proxy.
+ */
 export interface TwoBridges {
   readonly shop: RealCluster;
   readonly billing: RealCluster;

@@ -1,4 +1,5 @@
-// The receiver of the real OpenTelemetry Collector, in otel-tui: a build of it that shows in a terminal what it has decoded.
+// The receiver of the real OpenTelemetry Collector, in otel-tui: a build of it that shows in a terminal what
+// it has decoded.
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { startBridge } from "@isthmus/bridge";

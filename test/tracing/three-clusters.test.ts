@@ -1,4 +1,5 @@
-// Real nodes in three clusters: shop at one site, billing and stock at another. ISTHMUS_TRACED_CALLS=1000000 makes the load long.
+// Real nodes in three clusters: shop at one site, billing and stock at another. ISTHMUS_TRACED_CALLS=1000000
+// makes the load long.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

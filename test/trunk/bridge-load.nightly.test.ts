@@ -53,7 +53,8 @@ describe("much on a trunk", () => {
     process.stdout.write(
       `two bridges in one process: ${Math.round((peak - before) / MIB)} MiB at most for 110 MiB\n`,
     );
-    // both bridges are in this process: each has it once as it comes, once as it goes, and what is not collected yet
+    // both bridges are in this process: each has it once as it comes, once as it goes, and what is not
+    // collected yet
     expect(peak - before).toBeLessThan(8 * bytes);
     for (const { outgoingBytes, incomingBytes } of two.trunks())
       expect(outgoingBytes + incomingBytes).toBeLessThan(MIB);
@@ -110,7 +111,8 @@ describe("much on a trunk", () => {
       Math.max(
         ...south.status().clusters.flatMap(({ connected }) => connected.map((peer) => peer.waitingBytes)),
       );
-    // calls while the messages arrive at the bridge, and after. Few at once: a node that reads nothing for 10 s is disconnected
+    // calls while the messages arrive at the bridge, and after. Few at once: a node that reads nothing for 10
+    // s is disconnected
     for (let arrived = false; !arrived; ) {
       arrived = waiting() > 0.75 * COUNT * MIB;
       const answers = await calling.eval(

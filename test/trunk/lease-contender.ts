@@ -1,5 +1,6 @@
-// A process that acquires a lease repeatedly, and prints when it holds it: "+" and the time of the start, "=" and the
-// time while it runs, in milliseconds of the machine's monotonic clock. Its argument: the options of kubernetesLease and how long it keeps it, { options, keepMs }.
+// A process that acquires a lease repeatedly, and prints when it holds it: "+" and the time of the start, "="
+// and the time while it runs, in milliseconds of the machine's monotonic clock. Its argument: the options of
+// kubernetesLease and how long it keeps it, { options, keepMs }.
 import { type KubernetesLeaseOptions, kubernetesLease } from "isthmus";
 
 const { options, keepMs } = JSON.parse(process.argv[2]!) as {

@@ -10,7 +10,9 @@ import { OwnedProcess } from "../support/owned-process.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { BRIDGE, Ends, type RealCluster, startCluster, until } from "../support/two-bridges.ts";
 
-/** One of two bridges for the same clusters, each with a way of its own to the service that keeps the lease. */
+/**
+ * One of two bridges for the same clusters, each with a way of its own to the service that keeps the lease.
+ */
 interface Contender {
   readonly process: OwnedProcess;
   readonly way: CuttingProxy;
@@ -152,7 +154,8 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
     timeout: 120_000,
   }, async () => {
     await shop.beam.eval(`persistent_term:put(held, gen_server:call({orders, ${BRIDGE}}, spawn_worker))`);
-    // The state goes to the lease every second, and is stored with the next renewal, which a busy service may delay.
+    // The state goes to the lease every second, and is stored with the next renewal, which a busy service may
+    // delay.
     await new Promise((resolve) => setTimeout(resolve, 2_000));
     const [{ way }] = roles();
     const { answers } = way;

@@ -7,7 +7,10 @@ import { Ledger } from "../support/ledger.ts";
 import { isNightly } from "../support/nightly.ts";
 import { ending, SECRET, startNorth, startSouth, WebSocket } from "../support/sites.ts";
 
-/** Writes records, as far as the stream takes them, until it is stopped: those of a turn together, like a bridge. */
+/**
+ * Writes records, as far as the stream takes them, until it is stopped: those of a turn together, like a
+ * bridge.
+ */
 async function feed(ledger: Ledger, going: () => boolean, size: () => number): Promise<void> {
   while (going()) {
     const { stream } = ledger;

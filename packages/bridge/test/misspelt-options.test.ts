@@ -1,4 +1,5 @@
-// The promise: however a JavaScript program spells a restriction, the bridge enforces it or refuses the options.
+// The promise: however a JavaScript program spells a restriction, the bridge enforces it or refuses the
+// options.
 import { describe, expect, it } from "vitest";
 import { checkOptions } from "../src/index.ts";
 import { startTestClusters } from "../src/testing/index.ts";

@@ -1,4 +1,5 @@
-// Any node of a cluster can reach the servers on the bridge's own node, so they must not obey it or keep what it sends.
+// Any node of a cluster can reach the servers on the bridge's own node, so they must not obey it or keep what
+// it sends.
 import { startPhoenixPubSub } from "@isthmus/core";
 import { atom, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";

@@ -1,4 +1,5 @@
-// This file is type-checked. Programs written before function routes existed read `name` from every route, and must still compile.
+// This file is type-checked. Programs written before function routes existed read `name` from every route,
+// and must still compile.
 import { type BridgeOptions, type CheckedOptions, checkOptions, type ReloadOptions } from "@isthmus/bridge";
 import type { Explained } from "@isthmus/bridge/policy";
 import { expect, it } from "vitest";

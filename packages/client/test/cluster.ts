@@ -3,7 +3,10 @@ import { silentLogger } from "@isthmus/wire";
 import { onTestFinished } from "vitest";
 import { type ConnectOptions, connect } from "../src/index.ts";
 
-/** A Node.js node that stands in for a BEAM, and a way to connect clients to it. All are closed when the test ends. */
+/**
+ * A Node.js node that stands in for a BEAM, and a way to connect clients to it. All are closed when the test
+ * ends.
+ */
 export async function startFake() {
   const cluster = new TestCluster();
   onTestFinished(() => cluster.close());

@@ -1,4 +1,5 @@
-// Two bundles of the source in one process share no classes, just like two installed versions of the packages.
+// Two bundles of the source in one process share no classes, just like two installed versions of the
+// packages.
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";

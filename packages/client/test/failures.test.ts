@@ -1,4 +1,5 @@
-// Mistakes of an application, and awkward moments, that must neither pass in silence nor affect anything else.
+// Mistakes of an application, and awkward moments, that must neither pass in silence nor affect anything
+// else.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout } from "node:timers/promises";
 import { startPg, startPhoenixPubSub } from "@isthmus/core";

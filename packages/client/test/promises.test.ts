@@ -101,7 +101,8 @@ it("the reconnection delays grow when a node drops the client after each handsha
   });
   await expect.poll(() => fake.disconnect(shop.node.name)).toBe(true);
   await expect.poll(() => times.length).toBeGreaterThanOrEqual(5);
-  // This is a lower bound, so a busy machine cannot break it. The delays are at least 50, 100, 200 and 400 ms.
+  // This is a lower bound, so a busy machine cannot break it. The delays are at least 50, 100, 200 and 400
+  // ms.
   expect(times[4] - times[0]).toBeGreaterThan(300);
 });
 

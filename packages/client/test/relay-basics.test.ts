@@ -1,4 +1,5 @@
-// The client's end of a relay, against a Node.js node that plays the other end. relay.real.test.ts uses Phoenix.PubSub.
+// The client's end of a relay, against a Node.js node that plays the other end. relay.real.test.ts uses
+// Phoenix.PubSub.
 import { atom, type Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
 import { WINDOW_BYTES } from "../src/subscriptions/relay-program.ts";
@@ -10,7 +11,8 @@ async function start() {
   fake.processes.expose({ "erl_scan:string/1": ok, "erl_parse:parse_exprs/1": ok, "erl_eval:exprs/2": ok });
   const client = await open({ subscriptions: "relay" });
   const relays: { send(message: Term): void; acknowledged: number; topic: Term }[] = [];
-  // A Node.js node cannot run the relay's program, so an ordinary process stands in for the one that would be spawned.
+  // A Node.js node cannot run the relay's program, so an ordinary process stands in for the one that would be
+  // spawned.
   vi.spyOn(client.node.processes, "spawnOn").mockImplementation(
     async (_node, _module, _name, [, [owner]]) => {
       const relay = { send: (message) => process.send(owner as Pid, message), acknowledged: 0, topic: 0 };

@@ -1,4 +1,5 @@
-// A worker against a Node.js node that plays the caller, so that `npm test` covers it. worker.debian.real.test.ts uses Elixir.
+// A worker against a Node.js node that plays the caller, so that `npm test` covers it.
+// worker.debian.real.test.ts uses Elixir.
 import { startPg } from "@isthmus/core";
 import { atom, type Pid, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";

@@ -20,7 +20,8 @@ const elixir = (source, on = judge) => on.call("Judge", "run", [source], { timeo
 
 beforeAll(async () => {
   nodes = await ElixirNodes.start();
-  // On a busy machine, schedulers that spin give up their time slices, and a drain waits only 500 ms for a node behind a bridge.
+  // On a busy machine, schedulers that spin give up their time slices, and a drain waits only 500 ms for a
+  // node behind a bridge.
   const noSpinning = ["--erl", "+sbwt none +sbwtdcpu none +sbwtdio none"];
   await nodes.node(SHOP, file("elixir/workers.exs"), "biscuit", noSpinning);
   judge = await nodes.connect(SHOP);

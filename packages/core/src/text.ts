@@ -3,9 +3,9 @@ import { charsText } from "./calls/io-format.ts";
 import { coreError } from "./errors.ts";
 
 /**
- * Reads a charlist, a binary, or a nested list of both, like Elixir's `IO.chardata_to_string/1`. Erlang functions return
- * most text as charlists, which arrive as arrays of numbers. A binary that is not UTF-8 is read as Latin-1.
- * An atom gives its name.
+ * Reads a charlist, a binary, or a nested list of both, like Elixir's `IO.chardata_to_string/1`. Erlang
+ * functions return most text as charlists, which arrive as arrays of numbers. A binary that is not UTF-8 is
+ * read as Latin-1. An atom gives its name.
  * @example `toText([50, 57]) // "29"`
  * @throws IsthmusError `TEXT_EXPECTED`
  */

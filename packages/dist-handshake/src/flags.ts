@@ -3,7 +3,9 @@
  * uses the flags that both sides send. Unknown flags are ignored.
  */
 export const FLAG = {
-  /** The node is visible, and takes part in the full mesh and in `global`. Hidden nodes do not set this flag. */
+  /**
+   * The node is visible, and takes part in the full mesh and in `global`. Hidden nodes do not set this flag.
+   */
   PUBLISHED: 0x1n,
   /** Obsolete; never set it. */
   ATOM_CACHE: 0x2n,
@@ -21,7 +23,9 @@ export const FLAG = {
   BIT_BINARIES: 0x400n,
   NEW_FLOATS: 0x800n,
   UNICODE_IO: 0x1000n,
-  /** Distribution headers with an atom cache. Messages must then be decoded in the order in which they arrive. */
+  /**
+   * Distribution headers with an atom cache. Messages must then be decoded in the order in which they arrive.
+   */
   DIST_HDR_ATOM_CACHE: 0x2000n,
   SMALL_ATOM_TAGS: 0x4000n,
   UTF8_ATOMS: 0x10000n,
@@ -34,7 +38,9 @@ export const FLAG = {
   EXIT_PAYLOAD: 0x400000n,
   /** Large messages can be split into fragments. This also turns on distribution headers. */
   FRAGMENTS: 0x800000n,
-  /** The handshake format that OTP 23 introduced, in which the name and challenge messages have the tag `N`. */
+  /**
+   * The handshake format that OTP 23 introduced, in which the name and challenge messages have the tag `N`.
+   */
   HANDSHAKE_23: 0x1000000n,
   /** The unlink protocol with acknowledgements (control messages 35 and 36). */
   UNLINK_ID: 0x2000000n,
@@ -53,9 +59,9 @@ export const FLAG = {
   /** Native records (term tag 67, since OTP 29). */
   NATIVE_RECORDS: 0x40n << 32n,
   /**
-   * Marks the node as an Isthmus bridge, so that other Isthmus nodes do not treat it as a BEAM. For example, a bridge's
-   * pids share one node name but have many different creations. A BEAM ignores this flag. We use bit 61, because Ergo
-   * (a Go implementation) uses bits 62 and 63.
+   * Marks the node as an Isthmus bridge, so that other Isthmus nodes do not treat it as a BEAM. For example,
+   * a bridge's pids share one node name but have many different creations. A BEAM ignores this flag. We use
+   * bit 61, because Ergo (a Go implementation) uses bits 62 and 63.
    */
   BRIDGE: 1n << 61n,
 } as const;
@@ -78,14 +84,14 @@ export const MANDATORY_25: bigint =
 export const MANDATORY_26: bigint = MANDATORY_25 | FLAG.V4_NC | FLAG.UNLINK_ID;
 
 /**
- * The flags that we require of a peer by default. Nodes written in C, Java, Go and Python have these flags, but OTP 22 and
- * older do not.
+ * The flags that we require of a peer by default. Nodes written in C, Java, Go and Python have these flags,
+ * but OTP 22 and older do not.
  */
 export const REQUIRED_DEFAULT: bigint = MANDATORY_25;
 
 /**
- * The flags of a hidden node that uses pass-through framing, in which each message is `112, control, payload` with no atom
- * cache or fragments. OTP 25 to 29 accept these flags.
+ * The flags of a hidden node that uses pass-through framing, in which each message is `112, control, payload`
+ * with no atom cache or fragments. OTP 25 to 29 accept these flags.
  */
 export const HIDDEN_PASS_THROUGH: bigint =
   MANDATORY_26 |
@@ -100,7 +106,10 @@ export const HIDDEN_PASS_THROUGH: bigint =
   FLAG.SPAWN |
   FLAG.ALIAS;
 
-/** All the flags of a hidden OTP 29 node, including the atom cache, fragments, native records and priority messages. */
+/**
+ * All the flags of a hidden OTP 29 node, including the atom cache, fragments, native records and priority
+ * messages.
+ */
 export const HIDDEN_FULL: bigint =
   HIDDEN_PASS_THROUGH | FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS;
 
@@ -128,8 +137,8 @@ export function missingMandatory(flags: bigint): string[] {
 }
 
 /**
- * Whether a node with these flags runs OTP 23 or older. Those releases have an atom cache but lack V4_NC. The atom cache
- * distinguishes them from non-BEAM nodes, which may also lack V4_NC.
+ * Whether a node with these flags runs OTP 23 or older. Those releases have an atom cache but lack V4_NC. The
+ * atom cache distinguishes them from non-BEAM nodes, which may also lack V4_NC.
  */
 export function isOldRelease(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.V4_NC)) === FLAG.DIST_HDR_ATOM_CACHE;

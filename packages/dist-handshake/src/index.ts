@@ -1,6 +1,7 @@
 /**
- * The Erlang distribution handshake, for both the connecting and the accepting side. The package provides the distribution
- * flags, cookie handling, an I/O-free state machine for each side, and functions that run a handshake on a stream.
+ * The Erlang distribution handshake, for both the connecting and the accepting side. The package provides the
+ * distribution flags, cookie handling, an I/O-free state machine for each side, and functions that run a
+ * handshake on a stream.
  * @module @isthmus/dist-handshake
  */
 

@@ -3,15 +3,18 @@ import { handshakeError } from "./errors.ts";
 
 /*
  * Encodes and decodes the handshake messages, without their length prefix ("Distribution Handshake" in OTP's
- * `erl_dist_protocol`). Each direction has its own decoder, because the tags `N`, `n` and `s` have a different meaning in
- * each direction.
+ * `erl_dist_protocol`). Each direction has its own decoder, because the tags `N`, `n` and `s` have a
+ * different meaning in each direction.
  */
 
 const TAG = { NAME: 0x4e, OLD_NAME: 0x6e, STATUS: 0x73, COMPLEMENT: 0x63, REPLY: 0x72, ACK: 0x61 } as const;
 /** The version field of old messages (tag `n`), which is always 5. */
 const OLD_VERSION = 5;
 const NAMED = Buffer.from("named:");
-/** The longest node name. A name is an atom of up to 255 characters, and each Latin-1 character takes one byte. */
+/**
+ * The longest node name. A name is an atom of up to 255 characters, and each Latin-1 character takes one
+ * byte.
+ */
 const MAX_NAME_BYTES = 255;
 
 /** The first message, in which the initiator introduces itself. */

@@ -1,7 +1,10 @@
 import { type Cookie, digest, matchingCookie } from "./cookie.ts";
 import type { HandshakeOutcome } from "./handshake.ts";
 
-/** The cookie with which each handshake succeeded. It is not a field of `HandshakeOutcome`, because callers may log that. */
+/**
+ * The cookie with which each handshake succeeded. It is not a field of `HandshakeOutcome`, because callers
+ * may log that.
+ */
 export const provenCookies = new WeakMap<HandshakeOutcome, Cookie>();
 
 /** Whether a handshake was made with a cookie that is not among `cookies`. */

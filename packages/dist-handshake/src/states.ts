@@ -3,8 +3,8 @@ import { expectedError, type HandshakeOutcome, type HandshakeStep, outOfOrder } 
 import { malformed } from "./messages.ts";
 
 /*
- * All valid transitions of both roles. Every other message is an error. A test compares the diagram in the README with
- * this table.
+ * All valid transitions of both roles. Every other message is an error. A test compares the diagram in the
+ * README with this table.
  */
 
 /**
@@ -48,8 +48,8 @@ export interface AcceptedName {
   readonly peer: string;
   readonly peerCreation: number;
   /**
-   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. In the old handshake format, only the low 32 flags are known
-   * until the complement message arrives.
+   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. In the old handshake format, only the low 32 flags
+   * are known until the complement message arrives.
    */
   readonly peerFlags: bigint;
   readonly old: boolean;

@@ -17,30 +17,38 @@ import { type Pem, type PemKind, pemProblem } from "./tls-pem.ts";
 export type { Pem };
 
 /**
- * TLS options for either outgoing or incoming connections. They mirror OTP's `ssl_dist_optfile`, but have secure defaults.
+ * TLS options for either outgoing or incoming connections. They mirror OTP's `ssl_dist_optfile`, but have
+ * secure defaults.
  */
 export interface TlsSide {
   /**
-   * Our certificate and its chain. Incoming connections always need it. Outgoing connections need it if the peer asks for a
-   * client certificate.
+   * Our certificate and its chain. Incoming connections always need it. Outgoing connections need it if the
+   * peer asks for a client certificate.
    */
   readonly cert?: Pem;
   /** The private key. Default: the key in `cert`. */
   readonly key?: Pem;
   /** Passphrase of an encrypted `key`. */
   readonly passphrase?: string;
-  /** The certificate authorities (CAs) that may sign the peer's certificate. This is required unless `verify` is false. */
+  /**
+   * The certificate authorities (CAs) that may sign the peer's certificate. This is required unless `verify`
+   * is false.
+   */
   readonly ca?: Pem | readonly Pem[];
   /**
-   * Whether to verify the peer's certificate (`verify_peer`). Outgoing connections also check its host name. Default true.
+   * Whether to verify the peer's certificate (`verify_peer`). Outgoing connections also check its host name.
+   * Default true.
    */
   readonly verify?: boolean;
-  /** Whether to refuse an incoming connection that has no certificate. It applies only with `verify`. Default true. */
+  /**
+   * Whether to refuse an incoming connection that has no certificate. It applies only with `verify`. Default
+   * true.
+   */
   readonly failIfNoPeerCert?: boolean;
   /**
-   * For outgoing connections, the name to send as SNI and to require in the peer's certificate. The default is the host part
-   * of the node name. An IP address is checked against the certificate, but is not sent as SNI. With `false`, no name is
-   * sent or checked.
+   * For outgoing connections, the name to send as SNI and to require in the peer's certificate. The default
+   * is the host part of the node name. An IP address is checked against the certificate, but is not sent as
+   * SNI. With `false`, no name is sent or checked.
    */
   readonly serverName?: string | false;
   readonly minVersion?: SecureVersion;
@@ -54,7 +62,8 @@ export interface TlsSide {
 
 /**
  * Builds the options for `tls.connect`. You still need to add the address, or a connected `socket`.
- * @param peer the node to connect to. Its certificate must be valid for the host in this name, as with `inet_tls_dist`.
+ * @param peer the node to connect to. Its certificate must be valid for the host in this name, as with
+ * `inet_tls_dist`.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`, `NODE_NAME_INVALID`
  */
 export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions {
@@ -69,8 +78,8 @@ export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions
 }
 
 /**
- * Options for `tls.createServer`. If `verify` is on and `failIfNoPeerCert` is false, Node.js accepts every certificate, so
- * you must check each connection with {@link tlsPeerProblem}.
+ * Options for `tls.createServer`. If `verify` is on and `failIfNoPeerCert` is false, Node.js accepts every
+ * certificate, so you must check each connection with {@link tlsPeerProblem}.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`
  */
 export function tlsServerOptions(side: TlsSide): TlsOptions {
@@ -99,8 +108,9 @@ export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError |
 }
 
 /**
- * Returns an error if a connected peer's certificate does not match the host in `node`. Pass the node name that the peer
- * sent in the handshake. Call this function from `decide`. `inet_tls_dist` makes the same check when it has an allow list.
+ * Returns an error if a connected peer's certificate does not match the host in `node`. Pass the node name
+ * that the peer sent in the handshake. Call this function from `decide`. `inet_tls_dist` makes the same check
+ * when it has an allow list.
  * @throws IsthmusError `NODE_NAME_INVALID`
  */
 export function tlsNodeProblem(socket: TLSSocket, node: string): IsthmusError | undefined {

@@ -16,8 +16,8 @@ export type PemKind = keyof typeof LABELS;
 const BLOCK = /^-----BEGIN ([^\n-]+)-----[ \t]*\r?\n[\s\S]*?^-----END \1-----[ \t]*\r?$/gm;
 
 /**
- * Checks that PEM content has a usable certificate, key or parameters. OpenSSL silently skips blocks that it cannot read, and would
- * then trust fewer CAs than the file seems to contain.
+ * Checks that PEM content has a usable certificate, key or parameters. OpenSSL silently skips blocks that it
+ * cannot read, and would then trust fewer CAs than the file seems to contain.
  * @returns the problem as a phrase such as "is empty", or undefined if there is no problem
  */
 export function pemProblem(pem: Pem, kind: PemKind): string | undefined {

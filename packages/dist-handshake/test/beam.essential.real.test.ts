@@ -269,7 +269,8 @@ describe.each(installedOtps())("OTP $release", (otp) => {
     await expect(runInitiator(to, { local, peer: "strict@127.0.0.1" })).rejects.toEqual(
       code("HANDSHAKE_NOT_ALLOWED"),
     );
-    // A node that asks for a dynamic name has no name to allow yet. Check that the fix in the error message works.
+    // A node that asks for a dynamic name has no name to allow yet. Check that the fix in the error message
+    // works.
     const nameless = hidden("127.0.0.1", [COOKIE], { flags: HIDDEN_FULL | FLAG.NAME_ME, creation: 0 });
     const ask = async () =>
       runInitiator(await tcp(await epmd.lookup("strict")), { local: nameless, peer: "strict@127.0.0.1" });

@@ -5,7 +5,10 @@ import { Beam, Epmd, installedOtps, tcp } from "./support/beam.ts";
 import { hidden, OurNode } from "./support/our-node.ts";
 
 const COOKIE = "monster";
-/** A BEAM loads a lot of code for its first TLS connection. On a busy machine, that can exceed the handshake timeout. */
+/**
+ * A BEAM loads a lot of code for its first TLS connection. On a busy machine, that can exceed the handshake
+ * timeout.
+ */
 const PATIENT = { timeoutMs: 60_000 };
 const code = (expected: string) => expect.objectContaining({ code: expected });
 
@@ -88,7 +91,8 @@ describe.each(installedOtps())("TLS distribution of OTP $release", (otp) => {
   });
 
   it("requires a certificate", async () => {
-    // The "certificate required" alert is new in TLS 1.3, and OTP 29 is the first release to prefer that version.
+    // The "certificate required" alert is new in TLS 1.3, and OTP 29 is the first release to prefer that
+    // version.
     const expected = otp.release < 29 ? "TLS_NEGOTIATION_FAILED" : "TLS_CERT_REQUIRED";
     await expect(dial({ ca: ca.cert })).rejects.toEqual(code(expected));
   });

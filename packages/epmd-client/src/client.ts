@@ -40,10 +40,10 @@ export interface Exchanged<T> {
 }
 
 /**
- * Connects, sends one request and waits for the reply. On success the caller must close the returned socket. On failure the
- * socket is already closed.
- * @throws IsthmusError `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`,
- * `EPMD_REPLY_TOO_LARGE`, `EPMD_OPTIONS_INVALID`
+ * Connects, sends one request and waits for the reply. On success the caller must close the returned socket.
+ * On failure the socket is already closed.
+ * @throws IsthmusError `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`,
+ * `EPMD_REPLY_MALFORMED`, `EPMD_REPLY_TOO_LARGE`, `EPMD_OPTIONS_INVALID`
  */
 export async function exchange<T>(
   request: Buffer,
@@ -118,7 +118,10 @@ const START_ADVICE =
 
 type Context = Readonly<Record<string, unknown>>;
 
-/** Wraps a socket error. An error while connecting becomes `EPMD_UNREACHABLE`, and a later one becomes `EPMD_NO_REPLY`. */
+/**
+ * Wraps a socket error. An error while connecting becomes `EPMD_UNREACHABLE`, and a later one becomes
+ * `EPMD_NO_REPLY`.
+ */
 function networkError(cause: Error, where: string, connected: boolean, context: Context): Error {
   if (isIsthmusError(cause)) return cause;
   const reason = (cause as NodeJS.ErrnoException).code ?? cause.message;
@@ -161,11 +164,11 @@ function trailingBytes(where: string, bytes: number, context: Context): Error {
 }
 
 /**
- * Asks epmd for a node's port (the PORT2 request). `name` is the part of the node name before `@`. Returns undefined if no
- * such node is registered.
+ * Asks epmd for a node's port (the PORT2 request). `name` is the part of the node name before `@`. Returns
+ * undefined if no such node is registered.
  * @param options may be just the host
- * @throws IsthmusError `EPMD_NAME_INVALID`, `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`,
- * `EPMD_REPLY_MALFORMED`
+ * @throws IsthmusError `EPMD_NAME_INVALID`, `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`,
+ * `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
  */
 export async function lookupPort(
   name: string,

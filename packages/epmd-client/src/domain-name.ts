@@ -3,8 +3,8 @@ const MAX_NAME = 253;
 const LABEL = /^[a-z0-9_-]{1,63}$/i;
 
 /**
- * Whether `name` is a valid DNS name, made of letters, digits, `-` and `_`, with or without a final dot. International names
- * must be in their ASCII form (`xn--...`).
+ * Whether `name` is a valid DNS name, made of letters, digits, `-` and `_`, with or without a final dot.
+ * International names must be in their ASCII form (`xn--...`).
  */
 export function isDomainName(name: string): boolean {
   const bare = withoutFinalDot(name);
@@ -18,13 +18,15 @@ function withoutFinalDot(name: string): string {
 /** The search list of `resolv.conf`. */
 export interface SearchList {
   readonly search: readonly string[];
-  /** A name with at least this many dots is first looked up as it is, before the search domains are appended. */
+  /**
+   * A name with at least this many dots is first looked up as it is, before the search domains are appended.
+   */
   readonly ndots: number;
 }
 
 /**
- * Returns the absolute names to look up for `name`, in the order that resolv.conf(5) describes. The search list is not
- * applied to a name that ends with a dot.
+ * Returns the absolute names to look up for `name`, in the order that resolv.conf(5) describes. The search
+ * list is not applied to a name that ends with a dot.
  */
 export function searchNames(name: string, { search, ndots }: SearchList): readonly string[] {
   if (name.endsWith(".")) return [withoutFinalDot(name)];

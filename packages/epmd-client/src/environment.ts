@@ -8,7 +8,10 @@ export const DEFAULT_EPMD_PORT = 4369;
 export interface EpmdEnvironment {
   /** The value of `ERL_EPMD_PORT`, or 4369 if it is not set. */
   readonly port: number;
-  /** The IP addresses to listen on, from `ERL_EPMD_ADDRESS` (separated by commas or spaces). Empty if it is not set. */
+  /**
+   * The IP addresses to listen on, from `ERL_EPMD_ADDRESS` (separated by commas or spaces). Empty if it is
+   * not set.
+   */
   readonly addresses: readonly string[];
   /**
    * Whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set. It allows `epmd -stop`, and allows `epmd -kill` while

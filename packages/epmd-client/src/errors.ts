@@ -2,8 +2,8 @@ import { type ErrorOf, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 
 /**
- * The codes that this package throws. `EPMD_REQUEST_MALFORMED` and the codes after it are never thrown. They appear in the
- * log message `epmd request refused`.
+ * The codes that this package throws. `EPMD_REQUEST_MALFORMED` and the codes after it are never thrown. They
+ * appear in the log message `epmd request refused`.
  */
 export const EPMD_ERRORS = {
   HOST_LOOKUP_FAILED: {

@@ -1,5 +1,5 @@
-// Reads the system's configuration for host name lookups: hosts(5), resolv.conf(5) and nsswitch.conf(5). The files are read for each
-// lookup, because container runtimes and DHCP clients rewrite them while we run.
+// Reads the system's configuration for host name lookups: hosts(5), resolv.conf(5) and nsswitch.conf(5). The
+// files are read for each lookup, because container runtimes and DHCP clients rewrite them while we run.
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
@@ -10,8 +10,8 @@ export interface HostFiles {
   readonly hostsFile: string;
   readonly resolvConf: string;
   /**
-   * The path of nsswitch.conf, which lists where the system looks up host names. Without this path, we assume that the
-   * system has more sources than the hosts file and DNS.
+   * The path of nsswitch.conf, which lists where the system looks up host names. Without this path, we assume
+   * that the system has more sources than the hosts file and DNS.
    */
   readonly nsswitchConf?: string;
 }
@@ -69,8 +69,8 @@ export function hostsEntries(host: string, files: HostFiles): string[] {
 }
 
 /**
- * Returns the host that a BEAM on this machine would append to `--name foo` (see OTP's `inet_config`). The domain comes from
- * `domain` in resolv.conf, from the host name, or from the host's canonical name.
+ * Returns the host that a BEAM on this machine would append to `--name foo` (see OTP's `inet_config`). The
+ * domain comes from `domain` in resolv.conf, from the host name, or from the host's canonical name.
  * @returns undefined if the configuration files have no domain for this machine
  */
 export function ownLongHost(files: HostFiles = MACHINE_FILES): string | undefined {
@@ -85,7 +85,10 @@ function ownDomain(): string {
   return hostname().split(".").slice(1).join(".");
 }
 
-/** Returns the lines of the hosts file that list `host`. Each line is split into an address followed by host names. */
+/**
+ * Returns the lines of the hosts file that list `host`. Each line is split into an address followed by host
+ * names.
+ */
 function hostsLines(host: string, { hostsFile }: HostFiles): string[][] {
   const wanted = host.toLowerCase();
   return read(hostsFile)

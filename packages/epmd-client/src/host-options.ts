@@ -11,7 +11,8 @@ export function hostOptions<Options extends { readonly host?: string }>(given: O
   // `host && { host }` gives an empty string for an empty environment variable.
   if (given === "") return {} as Options;
   if (typeof given === "string") return { host: given } as Options;
-  // These numbers do no harm: an index, as `names.map(lookupPort)` passes it, and the port that we use anyway.
+  // These numbers do no harm: an index, as `names.map(lookupPort)` passes it, and the port that we use
+  // anyway.
   if (typeof given === "number" && (given < FIRST_USER_PORT || given === epmdEnvironment().port))
     return {} as Options;
 

@@ -1,7 +1,7 @@
 /**
- * Tools for epmd, the Erlang port mapper daemon. The package has a client, a registration that survives epmd restarts,
- * resolvers from node names to ports, and an embedded server. The protocol is also exported as pure functions and state
- * machines.
+ * Tools for epmd, the Erlang port mapper daemon. The package has a client, a registration that survives epmd
+ * restarts, resolvers from node names to ports, and an embedded server. The protocol is also exported as pure
+ * functions and state machines.
  *
  * @example
  * ```ts

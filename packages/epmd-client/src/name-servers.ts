@@ -1,25 +1,32 @@
-// Looks up a host in DNS without using a thread. The system resolver sends its queries one after another, so a dead server
-// or a slow search domain delays it by seconds. This module starts the next query while a slow query is still open, and then
-// picks the answer that comes first in the search order.
+// Looks up a host in DNS without using a thread. The system resolver sends its queries one after another, so
+// a dead server or a slow search domain delays it by seconds. This module starts the next query while a slow
+// query is still open, and then picks the answer that comes first in the search order.
 import { promises } from "node:dns";
 
 /** How long to wait for a query before also asking the next server, or trying the rest of the search list. */
 const STAGGER_MS = 500;
 /**
- * How long to wait for the second address family (IPv4 or IPv6) once the query for the preferred family has been answered.
- * Some servers and firewalls drop AAAA queries (RFC 4074).
+ * How long to wait for the second address family (IPv4 or IPv6) once the query for the preferred family has
+ * been answered. Some servers and firewalls drop AAAA queries (RFC 4074).
  */
 const SECOND_FAMILY_MS = 500;
-/** How long to keep waiting for the preferred address family once the query for the second family has returned addresses. */
+/**
+ * How long to keep waiting for the preferred address family once the query for the second family has returned
+ * addresses.
+ */
 const PREFERRED_FAMILY_MS = 3000;
 /** Each server is asked twice, because a packet may be lost. */
 const ROUNDS = 2;
-/** The errors that prove that a server has replied. Any other error, whatever its name, means that it was not reached. */
+/**
+ * The errors that prove that a server has replied. Any other error, whatever its name, means that it was not
+ * reached.
+ */
 const ERROR_REPLIES = ["ESERVFAIL", "EREFUSED", "ENOTIMP", "EFORMERR", "EBADRESP", "EBADNAME"];
 const QUERY = { timeout: 5000, tries: 1 };
 
 /**
- * The addresses of a name. An empty list means that the name has no addresses, and undefined means that no server answered.
+ * The addresses of a name. An empty list means that the name has no addresses, and undefined means that no
+ * server answered.
  */
 export type Answer = readonly string[] | undefined;
 
@@ -32,8 +39,8 @@ export interface DnsLookup {
   /** @default the machine's current name servers */
   readonly servers?: readonly string[] | undefined;
   /**
-   * Cancels all queries. Abort this signal even after a successful lookup, because the remaining queries would keep the
-   * process alive.
+   * Cancels all queries. Abort this signal even after a successful lookup, because the remaining queries
+   * would keep the process alive.
    */
   readonly signal: AbortSignal;
 }
@@ -43,8 +50,8 @@ export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   const { names, families, servers = new promises.Resolver().getServers(), signal } = lookup;
   const resolvers = servers.map((server, i) => {
     const resolver = new promises.Resolver(QUERY);
-    // Do not call `setServers` for the machine's first name server. A new resolver uses that server by default, and
-    // `setServers` would lose the interface of a link-local address.
+    // Do not call `setServers` for the machine's first name server. A new resolver uses that server by
+    // default, and `setServers` would lose the interface of a link-local address.
     if (i > 0 || lookup.servers !== undefined) resolver.setServers([server]);
     return resolver;
   });
@@ -70,7 +77,10 @@ export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   return (await Promise.race([late, delay(SECOND_FAMILY_MS)]))?.find((answer) => answer?.length) ?? [];
 }
 
-/** Combines the IPv4 and IPv6 answers for one name. If one query is too slow, only the other query's answer is returned. */
+/**
+ * Combines the IPv4 and IPv6 answers for one name. If one query is too slow, only the other query's answer is
+ * returned.
+ */
 async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer> {
   const answers: Answer[] = [];
   await new Promise((enough) => {
@@ -85,7 +95,10 @@ async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer
   return answers.some((answer) => answer !== undefined) ? answers.flatMap((one) => one ?? []) : undefined;
 }
 
-/** Asks the servers in turn, and returns the first answer. If a server is slow, the next server is asked in parallel. */
+/**
+ * Asks the servers in turn, and returns the first answer. If a server is slow, the next server is asked in
+ * parallel.
+ */
 function query(
   resolvers: readonly promises.Resolver[],
   name: string,
@@ -95,8 +108,9 @@ function query(
   return new Promise((resolve) => {
     let isAnswered = false;
     /**
-     * The result to return if no server gives an answer. It stays undefined if the servers cannot be reached. An error
-     * reply such as SERVFAIL changes it to `[]`, so that the lookup tries the next name, as the system resolver does.
+     * The result to return if no server gives an answer. It stays undefined if the servers cannot be reached.
+     * An error reply such as SERVFAIL changes it to `[]`, so that the lookup tries the next name, as the
+     * system resolver does.
      */
     let failure: Answer;
     const ask = async (resolver: promises.Resolver): Promise<void> => {

@@ -2,8 +2,8 @@ import { isUtf8 } from "node:buffer";
 import { epmdError } from "./errors.ts";
 
 /**
- * The node type that a node registers with epmd. "normal" is encoded as 77 and "hidden" as 72. epmd does not interpret the
- * number.
+ * The node type that a node registers with epmd. "normal" is encoded as 77 and "hidden" as 72. epmd does not
+ * interpret the number.
  */
 export type EpmdNodeType = "normal" | "hidden" | number;
 
@@ -13,7 +13,10 @@ export interface EpmdNodeInfo {
   readonly name: string;
   /** The port on which the node accepts distribution connections. */
   readonly port: number;
-  /** A BEAM node always registers as "normal", even a hidden node. A C node (erl_interface) registers as "hidden". */
+  /**
+   * A BEAM node always registers as "normal", even a hidden node. A C node (erl_interface) registers as
+   * "hidden".
+   */
   readonly nodeType: EpmdNodeType;
   /** The transport protocol. 0 means TCP, over either IPv4 or IPv6. */
   readonly protocol: number;
@@ -35,7 +38,10 @@ export function decodeNodeType(byte: number): EpmdNodeType {
   return byte === NORMAL ? "normal" : byte === HIDDEN ? "hidden" : byte;
 }
 
-/** Returns `value` when it is an integer from `least` to `most`. @throws IsthmusError `EPMD_OPTIONS_INVALID` */
+/**
+ * Returns `value` when it is an integer from `least` to `most`.
+ * @throws IsthmusError `EPMD_OPTIONS_INVALID`
+ */
 export function checkInteger(what: string, value: number, least: number, most: number): number {
   if (Number.isInteger(value) && value >= least && value <= most) return value;
   throw epmdError(

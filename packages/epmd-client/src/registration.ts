@@ -29,8 +29,8 @@ export interface RegisterOptions extends Alive2Fields {
   /** Delays between attempts to register again. Default 250 ms at first, 4 s at most. */
   readonly retry?: BackoffOptions;
   /**
-   * Called whenever the registration changes, for example when it is lost or restored. It is not called for the first
-   * registration.
+   * Called whenever the registration changes, for example when it is lost or restored. It is not called for
+   * the first registration.
    */
   readonly onChange?: (change: RegistrationChange) => void;
   readonly logger?: Logger;
@@ -67,8 +67,8 @@ const DEFAULT_RETRY: BackoffOptions = { firstMs: 250, maxMs: 4000 };
 /**
  * Registers a node with epmd (ALIVE2) and keeps it registered.
  *
- * Start listening before you register, as a BEAM does. If the connection to epmd is lost, the name is registered again, with
- * exponential backoff. The node keeps the creation from its first registration.
+ * Start listening before you register, as a BEAM does. If the connection to epmd is lost, the name is
+ * registered again, with exponential backoff. The node keeps the creation from its first registration.
  * @throws IsthmusError `EPMD_NAME_TAKEN`, `EPMD_NAME_INVALID`, `EPMD_OPTIONS_INVALID`, `EPMD_UNREACHABLE`,
  * `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
  */
@@ -87,8 +87,8 @@ interface Announced {
 const announcing = new Set<{ readonly name: string; readonly port: number }>();
 
 /**
- * Whether this process is currently registering a node with this name and port. The embedded epmd uses this function to
- * distinguish our own nodes from other programs' nodes.
+ * Whether this process is currently registering a node with this name and port. The embedded epmd uses this
+ * function to distinguish our own nodes from other programs' nodes.
  */
 export function isAnnouncing(name: string, port: number): boolean {
   return [...announcing].some((node) => node.name === name && node.port === port);
@@ -190,7 +190,8 @@ class KeptRegistration implements Registration {
     socket.on("error", (cause) => lose(`the connection to epmd failed (${cause.message})`, cause));
     socket.on("end", () => lose("epmd closed the connection"));
     socket.on("data", () => {
-      // A real epmd never sends data after its reply. Close the socket, so that a misbehaving server cannot flood us.
+      // A real epmd never sends data after its reply. Close the socket, so that a misbehaving server cannot
+      // flood us.
       lose("epmd sent unexpected bytes");
       socket.destroy();
     });

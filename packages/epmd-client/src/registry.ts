@@ -14,8 +14,8 @@ export interface RegistryLimits {
   /** The maximum number of registered names. Default 1000. */
   readonly maxNames?: number;
   /**
-   * How many unregistered names keep their creation counter. Beyond this limit, the oldest counter is dropped. Default 1000,
-   * as in epmd.
+   * How many unregistered names keep their creation counter. Beyond this limit, the oldest counter is
+   * dropped. Default 1000, as in epmd.
    */
   readonly maxUnusedNames?: number;
 }
@@ -26,8 +26,9 @@ export type RegisterResult =
   | { readonly ok: false; readonly reason: "taken" | "invalid" | "limit" };
 
 /**
- * epmd's table of registered names and their connections. Each name also has a creation counter, which keeps its value and
- * is incremented when the name is registered again. This class does no I/O, and compares names as bytes.
+ * epmd's table of registered names and their connections. Each name also has a creation counter, which keeps
+ * its value and is incremented when the name is registered again. This class does no I/O, and compares names
+ * as bytes.
  */
 export class NodeRegistry {
   readonly #maxNames: number;
@@ -69,7 +70,10 @@ export class NodeRegistry {
     return { ok: true, creation };
   }
 
-  /** Removes the name that this connection registered. Returns false if the connection has not registered a name. */
+  /**
+   * Removes the name that this connection registered. Returns false if the connection has not registered a
+   * name.
+   */
   unregister(owner: number): boolean {
     const key = this.#byOwner.get(owner);
     if (key === undefined) return false;

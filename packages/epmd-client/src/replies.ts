@@ -38,7 +38,8 @@ export interface EpmdNames {
 }
 
 /**
- * Encodes the reply to ALIVE2. The format depends on the highest distribution version that the client supports.
+ * Encodes the reply to ALIVE2. The format depends on the highest distribution version that the client
+ * supports.
  * @param creation the 32-bit creation, or undefined to refuse the registration
  */
 export function encodeAlive2Reply(highVersion: number, creation: number | undefined): Buffer {
@@ -94,8 +95,8 @@ export function encodeNamesReply(
 type DumpedNode = Pick<ReplyNode, "name" | "port"> & { readonly owner: number };
 
 /**
- * Encodes the reply to DUMP. The real epmd prints each node's file descriptor, and we print the connection ID (`owner`)
- * instead.
+ * Encodes the reply to DUMP. The real epmd prints each node's file descriptor, and we print the connection ID
+ * (`owner`) instead.
  */
 export function encodeDumpReply(
   epmdPort: number,

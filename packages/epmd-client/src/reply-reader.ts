@@ -14,8 +14,8 @@ const DEFAULT_MAX_REPLY_BYTES = 1024 * 1024;
 /** Describes how to find the end of one kind of reply and decode it. epmd's replies have no length prefix. */
 export interface ReplyFormat<T> {
   /**
-   * Returns how many bytes the reply needs, judging by its first bytes. `Infinity` means that the reply ends when epmd
-   * closes the connection.
+   * Returns how many bytes the reply needs, judging by its first bytes. `Infinity` means that the reply ends
+   * when epmd closes the connection.
    */
   need(start: Buffer): number;
   /** Called once, with the whole reply. */
@@ -29,8 +29,8 @@ export const alive2Format: ReplyFormat<Alive2Reply> = {
 };
 
 /**
- * The reply to PORT2 has 2 bytes if the name is unknown. Otherwise the reply's length depends on the lengths of its name and
- * `extra` fields.
+ * The reply to PORT2 has 2 bytes if the name is unknown. Otherwise the reply's length depends on the lengths
+ * of its name and `extra` fields.
  */
 export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
   need(start) {
@@ -48,8 +48,8 @@ export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
 export const namesFormat: ReplyFormat<EpmdNames> = { need: () => Infinity, decode: decodeNamesReply };
 
 /**
- * Assembles one reply from chunks, without I/O. Call `push` for each chunk, and `end` when epmd has closed the
- * connection. The work grows linearly with the bytes received.
+ * Assembles one reply from chunks, without I/O. Call `push` for each chunk, and `end` when epmd has closed
+ * the connection. The work grows linearly with the bytes received.
  */
 export class ReplyReader<T> {
   readonly #format: ReplyFormat<T>;

@@ -14,7 +14,9 @@ const DUMP = 100;
 const KILL = 107;
 const STOP = 115;
 
-/** The length of an ALIVE2 body without its name and extra fields, and the offset at which the name starts. */
+/**
+ * The length of an ALIVE2 body without its name and extra fields, and the offset at which the name starts.
+ */
 const ALIVE2_FIXED = 13;
 const ALIVE2_NAME = 11;
 
@@ -26,7 +28,10 @@ export interface Alive2Fields {
   readonly nodeType?: EpmdNodeType;
   /** The transport protocol. Default 0, which means TCP. */
   readonly protocol?: number;
-  /** The highest supported distribution version. Default 6. With a lower version, epmd assigns a creation from 1 to 3. */
+  /**
+   * The highest supported distribution version. Default 6. With a lower version, epmd assigns a creation from
+   * 1 to 3.
+   */
   readonly highVersion?: number;
   /** The lowest supported distribution version. Default 5. */
   readonly lowVersion?: number;
@@ -34,9 +39,14 @@ export interface Alive2Fields {
   readonly extra?: Uint8Array;
 }
 
-/** A decoded request. Its buffers are views into the received bytes, so copy a buffer if you need to keep it. */
+/**
+ * A decoded request. Its buffers are views into the received bytes, so copy a buffer if you need to keep it.
+ */
 export type EpmdRequest =
-  /** Registers a node. The decoder has checked only that the name contains no NUL. The registry validates the rest. */
+  /**
+   * Registers a node. The decoder has checked only that the name contains no NUL. The registry validates the
+   * rest.
+   */
   | ({ readonly type: "alive2" } & ReplyNode)
   | { readonly type: "port2"; readonly name: Buffer }
   | { readonly type: "names" }
@@ -80,8 +90,8 @@ export function encodeNamesRequest(): Buffer {
 }
 
 /**
- * Decodes the body of a request, without its length prefix. Checks the layout only, as epmd's `do_request` does, and
- * ignores bytes after the last field of ALIVE2.
+ * Decodes the body of a request, without its length prefix. Checks the layout only, as epmd's `do_request`
+ * does, and ignores bytes after the last field of ALIVE2.
  * @throws IsthmusError `EPMD_REQUEST_MALFORMED`
  */
 export function decodeRequest(body: Buffer): EpmdRequest {

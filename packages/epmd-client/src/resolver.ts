@@ -10,8 +10,8 @@ export interface NodeEndpoint {
   readonly host: string;
   readonly port: number;
   /**
-   * The distribution versions that the node registered with epmd. Resolvers that do not use epmd report 6 as the highest
-   * version and 5 as the lowest.
+   * The distribution versions that the node registered with epmd. Resolvers that do not use epmd report 6 as
+   * the highest version and 5 as the lowest.
    */
   readonly highVersion: number;
   readonly lowVersion: number;
@@ -119,7 +119,10 @@ export function fixedPortResolver(port: number): NodeResolver {
   return async ({ host }) => endpoint(host, port);
 }
 
-/** Without epmd we cannot know a node's distribution versions, so assume 6, which every release since OTP 23 supports. */
+/**
+ * Without epmd we cannot know a node's distribution versions, so assume 6, which every release since OTP 23
+ * supports.
+ */
 function endpoint(host: string, port: number): NodeEndpoint {
   return { host, port, highVersion: 6, lowVersion: 5 };
 }

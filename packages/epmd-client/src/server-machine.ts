@@ -13,9 +13,14 @@ export interface ServerConnectionOptions {
   readonly registry: NodeRegistry;
   /** Whether the peer is on this host; see {@link isLocalPeer}. */
   readonly local: boolean;
-  /** The port in the answer to NAMES. A BEAM rejects the reply if this is not the port that it connected to. */
+  /**
+   * The port in the answer to NAMES. A BEAM rejects the reply if this is not the port that it connected to.
+   */
   readonly epmdPort: number;
-  /** Whether local peers may remove the names of running nodes, as with epmd's `-relaxed_command_check`. Default false. */
+  /**
+   * Whether local peers may remove the names of running nodes, as with epmd's `-relaxed_command_check`.
+   * Default false.
+   */
   readonly relaxedCommandCheck?: boolean;
 }
 
@@ -23,16 +28,16 @@ export interface ServerConnectionOptions {
 export interface ServerAction {
   readonly reply?: Buffer;
   /**
-   * What to do with the connection. "wait" waits for more bytes until the timeout. "hold" keeps a registered node's
-   * connection open with no timeout, and "refused" does the same for a node whose registration was refused. "close" closes
-   * the connection.
+   * What to do with the connection. "wait" waits for more bytes until the timeout. "hold" keeps a registered
+   * node's connection open with no timeout, and "refused" does the same for a node whose registration was
+   * refused. "close" closes the connection.
    */
   readonly next: "wait" | "hold" | "refused" | "close";
   /** Why the connection is closed or the registration is refused, for the log. */
   readonly problem?: { readonly code: EpmdErrorCode; readonly message: string };
   /**
-   * Tells the caller to close something else too. After `epmd -kill` the value is "server", and after `epmd -stop` it is the
-   * ID of the stopped node's connection.
+   * Tells the caller to close something else too. After `epmd -kill` the value is "server", and after
+   * `epmd -stop` it is the ID of the stopped node's connection.
    */
   readonly closes?: "server" | number;
 }
@@ -40,16 +45,16 @@ export interface ServerAction {
 const WAIT: ServerAction = { next: "wait" };
 
 /**
- * A state machine for one connection to an epmd server. It takes received bytes and returns a {@link ServerAction}, without
- * doing I/O.
+ * A state machine for one connection to an epmd server. It takes received bytes and returns a
+ * {@link ServerAction}, without doing I/O.
  */
 export class ServerConnection {
   readonly #options: ServerConnectionOptions;
   readonly #splitter: FrameSplitter;
   #body: Buffer | undefined;
   /**
-   * Whether the length prefix arrived in an earlier chunk. The real epmd rejects a request with trailing bytes only if
-   * the length prefix arrived in the same chunk as those bytes. We do the same.
+   * Whether the length prefix arrived in an earlier chunk. The real epmd rejects a request with trailing
+   * bytes only if the length prefix arrived in the same chunk as those bytes. We do the same.
    */
   #lengthKnown = false;
   #received = 0;
@@ -138,8 +143,8 @@ export class ServerConnection {
         };
       }
       case "port2":
-        // epmd includes the terminating NUL in this length check, so a name of 255 characters can be registered but not
-        // looked up.
+        // epmd includes the terminating NUL in this length check, so a name of 255 characters can be
+        // registered but not looked up.
         if (!isUtf8(request.name) || countCharacters(request.name) + 1 > MAX_NAME_CHARACTERS) {
           throw epmdError(
             "EPMD_REQUEST_MALFORMED",
@@ -181,8 +186,8 @@ function forbidden(message: string): ServerAction {
 }
 
 /**
- * Whether epmd treats a peer as local. A local peer has a loopback address or the same address as the server. `remote` and
- * `local` are IP addresses as Node.js reports them.
+ * Whether epmd treats a peer as local. A local peer has a loopback address or the same address as the server.
+ * `remote` and `local` are IP addresses as Node.js reports them.
  */
 export function isLocalPeer(remote: string | undefined, local: string | undefined): boolean {
   if (remote === undefined) return false;

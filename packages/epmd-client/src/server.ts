@@ -19,32 +19,35 @@ import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machi
 /** Where an embedded epmd listens, and its limits. */
 export interface EpmdServerOptions extends RegistryLimits {
   /**
-   * The IP addresses to listen on, in addition to 127.0.0.1 and ::1. Use `["0.0.0.0", "::"]` for all addresses. Default
-   * `ERL_EPMD_ADDRESS`. If that variable is not set either, the server listens only on loopback, unlike the real epmd.
+   * The IP addresses to listen on, in addition to 127.0.0.1 and ::1. Use `["0.0.0.0", "::"]` for all
+   * addresses. Default `ERL_EPMD_ADDRESS`. If that variable is not set either, the server listens only on
+   * loopback, unlike the real epmd.
    */
   readonly addresses?: readonly string[];
   /** The port to listen on, where 0 means any free port. Default `ERL_EPMD_PORT`, or 4369. */
   readonly port?: number;
   /**
-   * Whether programs on this host may remove running nodes with `epmd -stop`, and end this server with `epmd -kill` while nodes are
-   * registered. Default: whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set.
+   * Whether programs on this host may remove running nodes with `epmd -stop`, and end this server with
+   * `epmd -kill` while nodes are registered. Default: whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set.
    */
   readonly relaxedCommandCheck?: boolean;
   /** How long a client may take to send its request and read the reply, in milliseconds. Default 60000. */
   readonly packetTimeoutMs?: number;
   /**
-   * The maximum number of connections that have not registered a node. Beyond this limit, the oldest such connection is
-   * closed. Default 256.
+   * The maximum number of connections that have not registered a node. Beyond this limit, the oldest such
+   * connection is closed. Default 256.
    */
   readonly maxConnections?: number;
   /**
-   * Called when a node from another OS process registers. That node then depends on this server, because other nodes cannot
-   * find it while the server is down.
+   * Called when a node from another OS process registers. That node then depends on this server, because
+   * other nodes cannot find it while the server is down.
    */
   readonly onForeignNode?: (name: string) => void;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** Returns the Unix time in seconds, which is used as a new name's first creation. Default: the system time. */
+  /**
+   * Returns the Unix time in seconds, which is used as a new name's first creation. Default: the system time.
+   */
   readonly seconds?: () => number;
 }
 
@@ -120,7 +123,8 @@ class EmbeddedEpmd implements EpmdServer {
   }
 
   /**
-   * Listens on the same port on every address. If one address fails, the listeners on the other addresses are closed too.
+   * Listens on the same port on every address. If one address fails, the listeners on the other addresses are
+   * closed too.
    */
   async listen(wanted: readonly string[], port: number): Promise<void> {
     this.#port = port;
@@ -160,8 +164,8 @@ class EmbeddedEpmd implements EpmdServer {
         this.#listeners.set(address, listener);
         this.#port = (listener.address() as AddressInfo).port;
       } else if (wanted.includes(address) && !(address === "::" && wanted.includes("0.0.0.0"))) {
-        // The user asked for this address, so it must exist. The exception is "::" together with "0.0.0.0", because a host
-        // may lack IPv6.
+        // The user asked for this address, so it must exist. The exception is "::" together with "0.0.0.0",
+        // because a host may lack IPv6.
         throw listenFailed(address, this.#port, "the host has no such address");
       }
     }
@@ -203,8 +207,8 @@ class EmbeddedEpmd implements EpmdServer {
     const connection: Connection = { id, socket, machine, timer: undefined };
     this.#connections.set(id, connection);
     this.#unregistered.add(connection);
-    // The timeout starts when the connection is accepted, as in OTP 29, so a slow sender cannot keep the connection open
-    // longer.
+    // The timeout starts when the connection is accepted, as in OTP 29, so a slow sender cannot keep the
+    // connection open longer.
     connection.timer = this.#clock.after(this.#options.packetTimeoutMs ?? 60_000, () => {
       this.#logRefusal(connection, "EPMD_REQUEST_TIMEOUT", "The peer sent no complete request in time.");
       socket.destroy();
@@ -239,7 +243,8 @@ class EmbeddedEpmd implements EpmdServer {
         this.#noteRegistration(connection);
         return;
       case "refused":
-        // The connection no longer times out, but it still counts towards `maxConnections` and may be evicted.
+        // The connection no longer times out, but it still counts towards `maxConnections` and may be
+        // evicted.
         connection.timer?.cancel();
         socket.write(action.reply!);
         return;
@@ -276,8 +281,8 @@ async function listenOn(
   const listener = createServer({ noDelay: true }, onSocket);
   try {
     await new Promise<void>((resolve, reject) => {
-      // Keep this error handler after startup. Otherwise the process would crash if accepting a connection fails, for
-      // example for lack of file descriptors.
+      // Keep this error handler after startup. Otherwise the process would crash if accepting a connection
+      // fails, for example for lack of file descriptors.
       listener.on("error", reject);
       listener.listen({ host: address, port, ipv6Only: true, exclusive: true }, resolve);
     });
@@ -333,10 +338,13 @@ const ENSURE_ATTEMPTS = 3;
  * It answers byte for byte like the epmd of OTP 25 to 29, with these differences:
  * - It listens on loopback only by default.
  * - If there are too many connections, it closes the oldest unregistered connection. epmd closes the newest.
- * - It remembers the creations of 1000 unregistered names. epmd remembers 1000 plus its peak number of registered names.
- * - A request's timeout starts when the connection is accepted, as in OTP 29, and does not restart when bytes arrive.
+ * - It remembers the creations of 1000 unregistered names. epmd remembers 1000 plus its peak number of
+ *   registered names.
+ * - A request's timeout starts when the connection is accepted, as in OTP 29, and does not restart when bytes
+ *   arrive.
  * - `epmd -kill` ends the server, not the process. There is no socket activation (`-systemd`).
- * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
+ * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`,
+ * `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
   const environment = epmdEnvironment();
@@ -367,9 +375,10 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
 }
 
 /**
- * Starts an embedded epmd, unless another epmd already answers on the port. In that case it returns undefined.
- * @throws IsthmusError `EPMD_PORT_IN_USE` if a program other than epmd uses the port, and the errors of {@link
- * startEpmdServer}
+ * Starts an embedded epmd, unless another epmd already answers on the port. In that case it returns
+ * undefined.
+ * @throws IsthmusError `EPMD_PORT_IN_USE` if a program other than epmd uses the port, and the errors of
+ * {@link startEpmdServer}
  */
 export async function ensureEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer | undefined> {
   for (let attempt = 1; ; attempt++) {

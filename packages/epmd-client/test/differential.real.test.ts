@@ -112,7 +112,10 @@ class Subject {
     return `${masked(tag, reply)}, port ${port === this.#port ? "right" : "wrong"}`;
   }
 
-  /** Ends an open connection, by closing it or sending a stray byte, and waits until the server has closed it too. */
+  /**
+   * Ends an open connection, by closing it or sending a stray byte, and waits until the server has closed it
+   * too.
+   */
   async release(index: number, byte: boolean): Promise<void> {
     const [peer] = this.held.splice(index, 1);
     if (byte) peer!.send(Buffer.of(0));
@@ -164,7 +167,8 @@ describe.each(installedOtps())("our server and epmd of OTP $release", (otp) => {
         expect(await ours.ask(trailing), `step ${i}: ${trailing.toString("hex")}`).toBe(answer);
         outcomes.add(answer.slice(0, 2));
       }
-      // The sequence has reached every kind of answer: granted, refused, found, unknown, a list, refusal, silence.
+      // The sequence has reached every kind of answer: granted, refused, found, unknown, a list, refusal,
+      // silence.
       expect(outcomes.size).toBeGreaterThanOrEqual(8);
     });
   });

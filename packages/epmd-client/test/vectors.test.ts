@@ -28,7 +28,9 @@ const recorded = all.filter(({ relaxed }) => !relaxed);
 const ALIVE2 = 0x78;
 const DUMP = 0x64;
 
-/** The recording has one NAMES exchange per release, but only the first release's is at its original position. */
+/**
+ * The recording has one NAMES exchange per release, but only the first release's is at its original position.
+ */
 function sessionOf(otp: number): Recorded[] {
   const names = recorded.filter(({ what }) => what === "NAMES");
   const own = names.find((entry) => entry.otp.includes(otp))!;

@@ -6,8 +6,8 @@ import type { Term } from "./term.ts";
  */
 interface ClientValues {
   /**
-   * Returns the term for a value from the client, and undefined for any other object. The client sets this hook when it
-   * is loaded.
+   * Returns the term for a value from the client, and undefined for any other object. The client sets this
+   * hook when it is loaded.
    */
   toTerm: ((value: object) => Term | undefined) | undefined;
 }

@@ -6,7 +6,9 @@ import {
   newError,
 } from "@isthmus/wire/errors/internal";
 
-/** The codes that this package throws. For invalid input, `context.offset` is the index of the offending byte. */
+/**
+ * The codes that this package throws. For invalid input, `context.offset` is the index of the offending byte.
+ */
 export const ETF_ERRORS = {
   ETF_TRUNCATED: {
     meaning: "The input ends in the middle of a term.",

@@ -1,12 +1,14 @@
 import { etfError } from "./errors.ts";
 
-/** Limits on the terms that are decoded. Exceeding a limit throws the error code that is given with it below. */
+/**
+ * Limits on the terms that are decoded. Exceeding a limit throws the error code that is given with it below.
+ */
 export interface TermLimits {
   /** The maximum nesting depth (`ETF_DEPTH_LIMIT`). */
   readonly maxDepth: number;
   /**
-   * The maximum total number of elements in all containers of a term, including map keys and the characters of charlists
-   * (`ETF_ELEMENTS_LIMIT`).
+   * The maximum total number of elements in all containers of a term, including map keys and the characters
+   * of charlists (`ETF_ELEMENTS_LIMIT`).
    */
   readonly maxElements: number;
   /** The maximum size of one integer, in bytes (`ETF_BIGNUM_LIMIT`). */
@@ -18,12 +20,14 @@ export interface TermLimits {
 /**
  * The limits that apply unless you set your own.
  *
- * - `maxDepth` is 10,000. This package does not use recursion, but most code that walks a term does, and the JavaScript
- *   stack holds about ten thousand calls.
- * - `maxElements` is 2^24. An element takes at least one byte in the input and eight in memory, so 16 MiB of input need at
- *   most 128 MiB. The BEAM's largest tuple, with 2^24 - 1 elements, also fits.
- * - `maxBignumBytes` is 256 KiB, which allows about 600,000 decimal digits. Larger numbers take seconds to print.
- * - `maxInflatedBytes` is 64 MiB. zlib can compress by a factor of a thousand, so compressed terms need their own limit.
+ * - `maxDepth` is 10,000. This package does not use recursion, but most code that walks a term does, and the
+ *   JavaScript stack holds about ten thousand calls.
+ * - `maxElements` is 2^24. An element takes at least one byte in the input and eight in memory, so 16 MiB of
+ *   input need at most 128 MiB. The BEAM's largest tuple, with 2^24 - 1 elements, also fits.
+ * - `maxBignumBytes` is 256 KiB, which allows about 600,000 decimal digits. Larger numbers take seconds to
+ *   print.
+ * - `maxInflatedBytes` is 64 MiB. zlib can compress by a factor of a thousand, so compressed terms need their
+ *   own limit.
  */
 export const DEFAULT_TERM_LIMITS: TermLimits = Object.freeze({
   maxDepth: 10_000,

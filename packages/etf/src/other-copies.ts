@@ -20,8 +20,8 @@ export { clientValues } from "./client-values.ts";
 const ownAtom = ({ text }: Atom): Atom => internWeakly(text);
 
 /**
- * If `value` is a term from another copy of this package, converts it to this copy's class. Nested terms are not converted.
- * Any other value is returned unchanged.
+ * If `value` is a term from another copy of this package, converts it to this copy's class. Nested terms are
+ * not converted. Any other value is returned unchanged.
  */
 export function adoptTerm<T>(value: T): T {
   return isOfOtherCopy(value) ? (rebuilt(value) as T) : value;
@@ -69,7 +69,8 @@ function rebuilt(term: TermObject): Term {
 
 /**
  * Like {@link adoptTerm}, but also converts the elements of lists, tuples and maps at any depth.
- * @param known a cache of earlier results, which ensures that converting an object twice gives the same result
+ * @param known a cache of earlier results, which ensures that converting an object twice gives the same
+ * result
  */
 export function adoptTermDeeply(root: Term, known = new WeakMap<object, Term>()): Term {
   return rebuild<Term, Term>(root, 1_000_000, (value) => {

@@ -1,8 +1,8 @@
 import { etfError } from "./errors.ts";
 
 /**
- * An inner node of the tree that {@link rebuild} converts. `build` takes the converted children and returns the
- * converted node.
+ * An inner node of the tree that {@link rebuild} converts. `build` takes the converted children and returns
+ * the converted node.
  */
 export class Branch<In, Out> {
   readonly parts: readonly In[];

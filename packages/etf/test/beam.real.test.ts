@@ -132,7 +132,8 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
       ...decodeVectors.filter(({ otp }) => otp.includes(listed)).map(({ hex }) => hex),
     ]
       .map((hex) => Buffer.from(hex, "hex"))
-      // the BEAM knows which node it is; compression is judged elsewhere; closures must be known to old releases
+      // the BEAM knows which node it is; compression is judged elsewhere; closures must be known to old
+      // releases
       .filter(
         (bytes) =>
           bytes.length < 300 && bytes[1] !== 80 && bytes[1] !== 121 && !bytes.includes("nonode@nohost"),
@@ -164,9 +165,9 @@ function crashes(bytes: Buffer): boolean {
 const EMPTY_BITS = Buffer.from([77, 0, 0, 0, 0, 0]);
 
 /**
- * Where this codec and the BEAM differ on purpose: native records are new in OTP 29; BEAMs take two tags from outside
- * (73, 75: numbers in their own atom table) that only mean something inside of a node; and releases before 27 take an
- * empty bit string.
+ * Where this codec and the BEAM differ on purpose: native records are new in OTP 29; BEAMs take two tags from
+ * outside (73, 75: numbers in their own atom table) that only mean something inside of a node; and releases
+ * before 27 take an empty bit string.
  */
 function known(bytes: Buffer, here: boolean, release: number): boolean {
   if (!here) return bytes.includes(73) || bytes.includes(75) || (release < 27 && bytes.includes(EMPTY_BITS));

@@ -16,8 +16,8 @@ function code(run: () => unknown): string | undefined {
 }
 
 /**
- * Where this codec and some release differ on purpose. It reads what any release reads, and does not know which node it
- * runs for; it refuses what the newest releases refuse.
+ * Where this codec and some release differ on purpose. It reads what any release reads, and does not know
+ * which node it runs for; it refuses what the newest releases refuse.
  */
 const DIFFERENCES: readonly { readonly why: string; readonly erl: RegExp; readonly here: "ok" | "badarg" }[] =
   [

@@ -11,8 +11,8 @@ process.stdout.on("error", ({ code, message }) => {
   if (code !== "EPIPE") console.error(`isthmus: standard output cannot be written: ${message}`);
   process.exit(1);
 });
-// Keep the path a literal and avoid top-level await, so that bundlers can build a single file, including a CommonJS
-// one.
+// Keep the path a literal and avoid top-level await, so that bundlers can build a single file, including a
+// CommonJS one.
 import("../dist/cli/main.js").then(
   async ({ main }) => {
     process.exitCode = await main(process.argv.slice(2));

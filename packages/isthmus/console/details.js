@@ -65,7 +65,8 @@ function slowCalls(slowest) {
 }
 
 /**
- * Renders a call and its nested calls as bars. All bars in the list share one scale, whose full width is `longestMs`.
+ * Renders a call and its nested calls as bars. All bars in the list share one scale, whose full width is
+ * `longestMs`.
  * @param {SlowCall} call
  * @param {number} longestMs
  */

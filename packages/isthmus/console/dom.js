@@ -1,4 +1,5 @@
-// Builds and updates the page. Names of nodes and processes come from peers, so all text is set as text, never as markup.
+// Builds and updates the page. Names of nodes and processes come from peers, so all text is set as text,
+// never as markup.
 import { legible } from "./words.js";
 
 /** @typedef {Node | string | false | undefined} Child */
@@ -30,8 +31,8 @@ function filled(element, attributes, children) {
 }
 
 /**
- * Makes an element's children look like `wanted`. It changes only what differs, so that the focus, selected text and
- * open details survive a refresh. An element is recognized by its `data-key`, or else by its tag.
+ * Makes an element's children look like `wanted`. It changes only what differs, so that the focus, selected
+ * text and open details survive a refresh. An element is recognized by its `data-key`, or else by its tag.
  * @param {Element} parent
  * @param {readonly Node[]} wanted
  */

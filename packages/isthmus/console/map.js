@@ -1,5 +1,5 @@
-// Draws the console's map. Each cluster is a disc with a dot for each node, and an arrow leads from each calling cluster
-// to each cluster that it calls. Only an outage is red.
+// Draws the console's map. Each cluster is a disc with a dot for each node, and an arrow leads from each
+// calling cluster to each cluster that it calls. Only an outage is red.
 
 /** @import { ClusterStatus } from "@isthmus/bridge" */
 /** @import { Route } from "./routes.js" */

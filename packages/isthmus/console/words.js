@@ -42,7 +42,8 @@ function scaled(value, units) {
 }
 
 /**
- * Formats a `groups` entry the way the configuration names it, such as `MyApp.PubSub` or `room_* (Shop.Groups)`.
+ * Formats a `groups` entry the way the configuration names it, such as `MyApp.PubSub` or
+ * `room_* (Shop.Groups)`.
  * @param {{ scope: string, groups: readonly string[] }} entry
  */
 export function sharedGroups({ scope, groups }) {
@@ -97,7 +98,8 @@ export function headingOf({ section, label }) {
 }
 
 /**
- * Writes an Elixir function as Elixir does, such as `Billing.Invoices.create/2`. Other names stay as they are.
+ * Writes an Elixir function as Elixir does, such as `Billing.Invoices.create/2`. Other names stay as they
+ * are.
  * @param {string} name
  */
 export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+\/\d+)$/, "$1.$2");

@@ -1,5 +1,6 @@
-// Runs a discovery strategy once, for `isthmus check --connect` and `isthmus form --dry-run`. Unlike the library's
-// `discoverNodes`, it outlasts a passing failure, as the running bridge would, and keeps the hosts that have failed.
+// Runs a discovery strategy once, for `isthmus check --connect` and `isthmus form --dry-run`. Unlike the
+// library's `discoverNodes`, it outlasts a passing failure, as the running bridge would, and keeps the hosts
+// that have failed.
 
 import { type ClusterHooks, type Discovery, loadStrategy } from "@isthmus/strategies";
 import { readOptions, stopStrategy, withinFamily } from "@isthmus/strategies/internal";
@@ -18,7 +19,10 @@ export interface DiscoverOnceOptions extends Pick<ClusterHooks, "self" | "epmdPo
 export interface DiscoveredOnce {
   /** The first successful result, or else the last failure. It never lists our own node. */
   readonly answer: Discovery;
-  /** The error to report if the answer has no node. Only a strategy that listens has one, because silence proves nothing. */
+  /**
+   * The error to report if the answer has no node. Only a strategy that listens has one, because silence
+   * proves nothing.
+   */
   readonly ifEmpty: IsthmusError | undefined;
 }
 

@@ -1,5 +1,6 @@
 /**
- * Parts of the `isthmus` CLI for use as a library: configuration files, `isthmus form`, and leases for high availability.
+ * Parts of the `isthmus` CLI for use as a library: configuration files, `isthmus form`, and leases for high
+ * availability.
  * @module isthmus
  */
 

@@ -3,15 +3,15 @@ import { isatty } from "node:tty";
 import sonic from "sonic-boom";
 
 /**
- * The size of the buffer that holds log lines while the disk is full or the reader has stalled. Further lines are
- * dropped.
+ * The size of the buffer that holds log lines while the disk is full or the reader has stalled. Further lines
+ * are dropped.
  */
 const MAX_WAITING_BYTES = 2 ** 20;
 const RETRY_MS = 1000;
 
 /**
- * Writes the log of a long-running command. It never blocks, throws or ends the process. If the disk is full or the reader has stalled,
- * it buffers up to 1 MiB of lines and then drops the newest.
+ * Writes the log of a long-running command. It never blocks, throws or ends the process. If the disk is full
+ * or the reader has stalled, it buffers up to 1 MiB of lines and then drops the newest.
  */
 export class LogOutput {
   readonly isTTY: boolean;
@@ -24,7 +24,8 @@ export class LogOutput {
   #isEnding = false;
 
   /**
-   * @param fd must be non-blocking if it is a pipe or a socket. Node.js sets that mode when `process.stdout` is first used
+   * @param fd must be non-blocking if it is a pipe or a socket. Node.js sets that mode when `process.stdout`
+   * is first used
    * @param onLost called with the number of dropped lines, once the buffer has drained
    */
   constructor(fd: number, onLost: (lines: number) => void) {
@@ -64,8 +65,8 @@ export class LogOutput {
   }
 
   /**
-   * Schedules a retry after a failed write. The stream retries only when it is written to, so the timer writes an empty
-   * string.
+   * Schedules a retry after a failed write. The stream retries only when it is written to, so the timer
+   * writes an empty string.
    */
   #retryLater(): void {
     // A write can fail after `close`, when the descriptor may already belong to something else.
@@ -87,8 +88,8 @@ export class LogOutput {
 }
 
 /**
- * Opens the terminal again in non-blocking mode. With the descriptor that Node.js provides, pressing Ctrl+S would block
- * the whole process.
+ * Opens the terminal again in non-blocking mode. With the descriptor that Node.js provides, pressing Ctrl+S
+ * would block the whole process.
  */
 function reopened(fd: number): number | undefined {
   try {

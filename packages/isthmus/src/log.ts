@@ -21,8 +21,9 @@ const COLOURS: Readonly<Record<string, number>> = { debug: 36, info: 32, warn: 3
 const DIM = 2;
 
 /**
- * Creates the CLI's logger. In the `json` format, each line is an object with `level`, `time` (ISO 8601, UTC), `msg` and the fields.
- * The `pretty` format uses colour on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`.
+ * Creates the CLI's logger. In the `json` format, each line is an object with `level`, `time` (ISO 8601,
+ * UTC), `msg` and the fields. The `pretty` format uses colour on a terminal, unless `NO_COLOR` is set or
+ * `TERM` is `dumb`.
  */
 export function createLogger(options: LogOptions): Logger {
   const stream = options.stream ?? process.stdout;
@@ -45,7 +46,9 @@ export function createLogger(options: LogOptions): Logger {
   );
 }
 
-/** Turns a JSON line into `12:00:00.000 warn  node disconnected cluster=shop node=shop1@host`, in local time. */
+/**
+ * Turns a JSON line into `12:00:00.000 warn  node disconnected cluster=shop node=shop1@host`, in local time.
+ */
 export function readable(line: string, colour: boolean): string {
   const entry = JSON.parse(line) as Record<string, unknown>;
   const { level, time, msg, err, ...fields } = entry;
@@ -63,7 +66,10 @@ export function readable(line: string, colour: boolean): string {
   return `${parts.join(" ")}${end}\n`;
 }
 
-/** Escapes control and bidirectional characters, so that text from a peer or a file cannot control the terminal. */
+/**
+ * Escapes control and bidirectional characters, so that text from a peer or a file cannot control the
+ * terminal.
+ */
 export function printable(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
@@ -72,8 +78,8 @@ export function printable(text: string): string {
 }
 
 /**
- * Formats a multi-line reason to go below its log line. The indentation keeps text from a peer from looking like a
- * separate log line.
+ * Formats a multi-line reason to go below its log line. The indentation keeps text from a peer from looking
+ * like a separate log line.
  */
 function indented(reason: unknown): string {
   if (typeof reason !== "string" || !reason.includes("\n")) return shown(reason);

@@ -1,7 +1,7 @@
 // When two nodes connect to each other at the same time, the node whose name sorts last wins. A BEAM starts a
-// connection attempt for every call to a node that is not connected. If a firewall silently drops these attempts, each
-// attempt hangs for seconds. During that time, the BEAM refuses connections from a bridge whose name sorts first. So
-// the bridge cannot reconnect while the calls keep coming.
+// connection attempt for every call to a node that is not connected. If a firewall silently drops these
+// attempts, each attempt hangs for seconds. During that time, the BEAM refuses connections from a bridge
+// whose name sorts first. So the bridge cannot reconnect while the calls keep coming.
 import type { OwnClusterOptions } from "@isthmus/bridge";
 import { simultaneousDecision } from "@isthmus/dist-handshake";
 import { DEFAULT_EPMD_PORT } from "@isthmus/epmd-client";
@@ -26,8 +26,9 @@ function nameAfter(name: string, nodes: readonly string[]): string {
 }
 
 /**
- * Checks whether a firewall could keep the bridge from reconnecting to `node`, by having the node open a TCP connection
- * to the bridge's host. Only a timeout indicates a problem, so the bridge does not have to be running.
+ * Checks whether a firewall could keep the bridge from reconnecting to `node`, by having the node open a TCP
+ * connection to the bridge's host. Only a timeout indicates a problem, so the bridge does not have to be
+ * running.
  * @returns the problem and its fix, or undefined if there is no problem or the check fails
  */
 export async function firewallProblem(
@@ -53,8 +54,8 @@ export async function firewallProblem(
 }
 
 /**
- * The ports on the bridge's host that the node will connect to. A port that is chosen only when the bridge starts is
- * not included.
+ * The ports on the bridge's host that the node will connect to. A port that is chosen only when the bridge
+ * starts is not included.
  */
 async function dialedPorts({ epmd, listen }: OwnClusterOptions, call: CallNode): Promise<number[]> {
   const fixed = await portArgument("erl_epmd_port", call);

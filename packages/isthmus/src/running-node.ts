@@ -13,14 +13,14 @@ export type NodeAccess = Pick<NodeOptions, "cookie" | "resolver" | "tls" | "show
 export type CallNode = (module: string, name: string, args: readonly Term[]) => Promise<Term>;
 
 /**
- * The environment variable that holds the cookie. There is no flag for the cookie, because all local users can see a
- * command line.
+ * The environment variable that holds the cookie. There is no flag for the cookie, because all local users
+ * can see a command line.
  */
 export const COOKIE_VARIABLE = "ISTHMUS_COOKIE";
 
 /**
- * Finds the cookie for a command that connects to a node. It comes from a file, from `ISTHMUS_COOKIE`, or from the
- * user's own cookie file.
+ * Finds the cookie for a command that connects to a node. It comes from a file, from `ISTHMUS_COOKIE`, or
+ * from the user's own cookie file.
  * @param variable the environment variable to mention in the error when there is no cookie
  * @throws IsthmusError `COOKIE_INVALID`, `COOKIE_FILE_UNREADABLE`, `COOKIE_FILE_PERMISSIONS`
  */
@@ -38,7 +38,8 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
 }
 
 /**
- * Connects to a running node, runs `use`, and disconnects. Our node is hidden, and the other node assigns its name.
+ * Connects to a running node, runs `use`, and disconnects. Our node is hidden, and the other node assigns its
+ * name.
  * @throws IsthmusError if the connection fails. Errors from `use` are passed on.
  */
 export async function withNode<T>(

@@ -1,5 +1,6 @@
 /**
- * The version in package.json. The number is repeated here because the standalone binary has no package.json to read.
+ * The version in package.json. The number is repeated here because the standalone binary has no package.json
+ * to read.
  */
 export function version(): string {
   return "0.9.0";

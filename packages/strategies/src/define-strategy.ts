@@ -29,15 +29,16 @@ export interface StrategyFactory<S extends OptionSchemas = OptionSpecs> {
   /** Whether the strategy has an option with this name, in camelCase, in snake_case or as an alias. */
   accepts(option: string): boolean;
   /**
-   * Creates a strategy from unchecked options, such as those of a configuration file. Names may be in camelCase, in
-   * snake_case, or aliases.
+   * Creates a strategy from unchecked options, such as those of a configuration file. Names may be in
+   * camelCase, in snake_case, or aliases.
    * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
    */
   from(options: Readonly<Record<string, unknown>>): Strategy;
 }
 
 /**
- * Defines a strategy whose options are valibot schemas. An unknown, missing or invalid option causes an error that names it.
+ * Defines a strategy whose options are valibot schemas. An unknown, missing or invalid option causes an error
+ * that names it.
  *
  * @example
  * ```ts

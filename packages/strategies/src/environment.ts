@@ -9,8 +9,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 const PREFIX = "LIBCLUSTER_";
 const STRATEGY = "LIBCLUSTER_STRATEGY";
 /**
- * The environment variables that the skycluster library reads and the Gigalixir platform sets. Each row also has the
- * variable's strategy, option and type.
+ * The environment variables that the skycluster library reads and the Gigalixir platform sets. Each row also
+ * has the variable's strategy, option and type.
  */
 const VARIABLES = [
   ["LIBCLUSTER_MULTICAST_PORT", "gossip", "port", "integer"],
@@ -24,9 +24,9 @@ const VARIABLES = [
 const OLD_GROUP = "230.1.1.251";
 
 /**
- * Builds the topology that skycluster's `LIBCLUSTER_*` variables describe. If `LIBCLUSTER_STRATEGY` is not set, as on
- * Gigalixir, the strategy is inferred from the other variables. If no `LIBCLUSTER_*` variable is set, `DNS_CLUSTER_QUERY` is
- * used with the `dns-cluster` strategy, as in a new Phoenix application.
+ * Builds the topology that skycluster's `LIBCLUSTER_*` variables describe. If `LIBCLUSTER_STRATEGY` is not
+ * set, as on Gigalixir, the strategy is inferred from the other variables. If no `LIBCLUSTER_*` variable is
+ * set, `DNS_CLUSTER_QUERY` is used with the `dns-cluster` strategy, as in a new Phoenix application.
  * @returns undefined if none of these variables is set
  * @throws IsthmusError `ENVIRONMENT_INVALID`, which names the variable and never shows its value
  */

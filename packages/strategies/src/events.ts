@@ -12,8 +12,8 @@ export type TopologyEvent =
       readonly removed: readonly string[];
     }
   /**
-   * Suspiciously many nodes are missing from a discovery result, so these `nodes` are kept for now. `answers` counts the
-   * suspicious results so far.
+   * Suspiciously many nodes are missing from a discovery result, so these `nodes` are kept for now. `answers`
+   * counts the suspicious results so far.
    */
   | {
       readonly type: "shrink_held";
@@ -32,7 +32,9 @@ export type TopologyEvent =
       readonly retryMs: number;
       readonly error: IsthmusError;
     }
-  /** The connection to a discovered node was lost, or a node that discovery no longer lists was disconnected. */
+  /**
+   * The connection to a discovered node was lost, or a node that discovery no longer lists was disconnected.
+   */
   | {
       readonly type: "disconnected";
       readonly topology: string;
@@ -43,7 +45,10 @@ export type TopologyEvent =
   /** Discovery failed. The last good result stays in effect. */
   | { readonly type: "discovery_failed"; readonly topology: string; readonly error: IsthmusError };
 
-/** Reports that a node connected or disconnected, whether or not a topology lists it, like `net_kernel:monitor_nodes`. */
+/**
+ * Reports that a node connected or disconnected, whether or not a topology lists it, like
+ * `net_kernel:monitor_nodes`.
+ */
 export type NodeEvent =
   | { readonly type: "nodeup"; readonly node: string }
   | { readonly type: "nodedown"; readonly node: string; readonly reason: IsthmusError | undefined };
@@ -73,7 +78,8 @@ export interface EventStreamOptions {
   /** Aborting this signal ends the stream. */
   readonly signal?: AbortSignal;
   /**
-   * How many events may wait for a slow reader. Beyond this limit, the oldest events are replaced by one `overflow` event.
+   * How many events may wait for a slow reader. Beyond this limit, the oldest events are replaced by one
+   * `overflow` event.
    * @default 1000
    */
   readonly limit?: number;

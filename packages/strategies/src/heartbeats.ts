@@ -1,4 +1,7 @@
-/** A single discovery listens this much longer than the interval, because a busy node sends its heartbeat late. */
+/**
+ * A single discovery listens this much longer than the interval, because a busy node sends its heartbeat
+ * late.
+ */
 export const LATE_HEARTBEAT_MS = 250;
 
 /** Tracks the nodes that have sent heartbeats, and the time of each node's last heartbeat in milliseconds. */

@@ -1,6 +1,6 @@
 /**
- * Calls `work` for every item, with at most `limit` calls at a time. If a call rejects, the returned promise rejects and no
- * more calls are started.
+ * Calls `work` for every item, with at most `limit` calls at a time. If a call rejects, the returned promise
+ * rejects and no more calls are started.
  */
 export async function inParallel<T, R>(
   items: readonly T[],

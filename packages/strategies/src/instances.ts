@@ -65,7 +65,9 @@ export function instancesStrategy(
   });
 }
 
-/** Builds a node name for each instance. With `hasPorts`, it also returns the address and port of each node. */
+/**
+ * Builds a node name for each instance. With `hasPorts`, it also returns the address and port of each node.
+ */
 export function nodesOf(
   instances: readonly Instance[],
   basename: string,

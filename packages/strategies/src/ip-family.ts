@@ -8,8 +8,9 @@ export function isOtherFamily(node: string, family: 4 | 6 | undefined): boolean 
 }
 
 /**
- * Drops the names that a node of this family cannot dial, because a dual-stack host is listed once for each family. If no
- * name is usable, the node probably runs with the wrong family. The names are then kept, so that the failures show it.
+ * Drops the names that a node of this family cannot dial, because a dual-stack host is listed once for each
+ * family. If no name is usable, the node probably runs with the wrong family. The names are then kept, so
+ * that the failures show it.
  */
 export function withinFamily(discovery: Discovery, strategy: Strategy, family: 4 | 6 | undefined): Discovery {
   if (!discovery.ok || strategy.isFixed) return discovery;

@@ -4,8 +4,8 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 const NOTHING: JsonObject = {};
 
 /**
- * Returns `value` if it is an object, and an empty object otherwise. This makes it safe to read the fields of an unchecked
- * response.
+ * Returns `value` if it is an object, and an empty object otherwise. This makes it safe to read the fields of
+ * an unchecked response.
  */
 export function asObject(value: unknown): JsonObject {
   return isObject(value) ? value : NOTHING;
@@ -16,8 +16,8 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /**
- * Returns the items of a list as objects. For any other value it returns `[]`, which also covers the `null` that Go writes
- * for an empty list.
+ * Returns the items of a list as objects. For any other value it returns `[]`, which also covers the `null`
+ * that Go writes for an empty list.
  */
 export function asObjects(value: unknown): readonly JsonObject[] {
   return Array.isArray(value) ? value.map(asObject) : [];

@@ -17,7 +17,10 @@ export interface NodesPart {
   remove(): void;
 }
 
-/** Merges the nodes of several lookups into one report. If a lookup fails, the nodes from its last result are kept. */
+/**
+ * Merges the nodes of several lookups into one report. If a lookup fails, the nodes from its last result are
+ * kept.
+ */
 export class MergedNodes {
   readonly #context: StrategyContext;
   readonly #parts = new Set<Part>();
@@ -29,8 +32,8 @@ export class MergedNodes {
 
   /**
    * Adds a lookup.
-   * @param nodes the lookup's initial nodes. Pass `[]` for a lookup that reports only failures. Otherwise the merged result
-   * would wait for that lookup's first list.
+   * @param nodes the lookup's initial nodes. Pass `[]` for a lookup that reports only failures. Otherwise the
+   * merged result would wait for that lookup's first list.
    */
   add(nodes?: readonly string[]): NodesPart {
     const part: Part = { nodes, error: undefined };
@@ -49,8 +52,8 @@ export class MergedNodes {
     if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
     else if (this.#context.keepsConnections && discovery.error.context["empty"] && this.#hasOthers(part))
-      // The error's `empty` flag would make the topology forget nodes. Remove the flag, because the other lookups may still
-      // have nodes.
+      // The error's `empty` flag would make the topology forget nodes. Remove the flag, because the other
+      // lookups may still have nodes.
       Object.assign(part, {
         nodes: [],
         endpoints: undefined,
@@ -70,7 +73,8 @@ export class MergedNodes {
     const nodes = [...new Set(parts.flatMap((part) => part.nodes ?? []))].sort();
     const ports = parts.flatMap((part) => Object.entries(part.endpoints ?? {}));
     const text = [...nodes, ...ports.map(([, { port }]) => port)].join(" ");
-    // Do not report an empty or a final list while some lookups have not answered yet, because they may still find nodes.
+    // Do not report an empty or a final list while some lookups have not answered yet, because they may still
+    // find nodes.
     const waiting = parts.some((part) => part.nodes === undefined);
     const nothing = waiting && (text === "" || this.#context.once) && this.#reported === undefined;
     const changed = !nothing && (error === undefined || text !== this.#reported);

@@ -5,8 +5,8 @@ import { strategiesError } from "./errors.ts";
 import { about, accepted, list, parsed, text } from "./schemas.ts";
 
 /**
- * Builds a node name from a basename and an address or host name, such as `app@10.0.0.5` or `app@fd00::1`. IPv6 addresses
- * have no brackets.
+ * Builds a node name from a basename and an address or host name, such as `app@10.0.0.5` or `app@fd00::1`.
+ * IPv6 addresses have no brackets.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when that is not a valid node name
  */
 export function nodeName(basename: string, host: string): string {
@@ -20,8 +20,8 @@ export function nodeName(basename: string, host: string): string {
 }
 
 /**
- * Builds the node name for `basename` on each host, without duplicates. Hosts that are not valid in a node name are
- * skipped.
+ * Builds the node name for `basename` on each host, without duplicates. Hosts that are not valid in a node
+ * name are skipped.
  */
 export function nodeNames(
   basename: string,
@@ -39,14 +39,16 @@ export function nodeNames(
 }
 
 /**
- * Formats an IP address as `inet:ntoa` does, which is the form used in node names. Any other string is returned
- * unchanged.
+ * Formats an IP address as `inet:ntoa` does, which is the form used in node names. Any other string is
+ * returned unchanged.
  */
 export function canonicalAddress(address: string): string {
   return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
 }
 
-/** A glob in which `*` matches any characters and `?` matches one (`app*@10.0.0.*`), or a regular expression. */
+/**
+ * A glob in which `*` matches any characters and `?` matches one (`app*@10.0.0.*`), or a regular expression.
+ */
 export type NamePattern = string | RegExp;
 
 const MAX_PATTERN_LENGTH = 255;
@@ -89,7 +91,10 @@ export function matchesAny(name: string, patterns: readonly NamePattern[] | unde
   );
 }
 
-/** Matches a name against a glob. Backtracking goes only to the last `*`, so the time is O(pattern length × name length). */
+/**
+ * Matches a name against a glob. Backtracking goes only to the last `*`, so the time is O(pattern length ×
+ * name length).
+ */
 function matches(pattern: string, name: string): boolean {
   let p = 0;
   let star = -1;

@@ -1,11 +1,11 @@
-// Defines `option`, which lets a strategy's author describe options without importing valibot. It is a thin layer over
-// schemas.ts.
+// Defines `option`, which lets a strategy's author describe options without importing valibot. It is a thin
+// layer over schemas.ts.
 import * as v from "valibot";
 import * as schemas from "./schemas.ts";
 
 /**
- * Describes the values that an option accepts, and how to parse them. Use the functions in {@link option} to create an
- * `OptionKind`.
+ * Describes the values that an option accepts, and how to parse them. Use the functions in {@link option} to
+ * create an `OptionKind`.
  */
 export interface OptionKind<T> {
   /** Completes the sentence "NAME must be ...". */
@@ -68,8 +68,8 @@ export function schemaOf(spec: OptionKind<unknown> | v.GenericSchema): v.Generic
 }
 
 /**
- * The kinds of options. Numbers and booleans are also accepted as strings, because they may come from environment
- * variables.
+ * The kinds of options. Numbers and booleans are also accepted as strings, because they may come from
+ * environment variables.
  */
 export const option = {
   /** A non-empty string. */
@@ -95,7 +95,10 @@ export const option = {
   /** A function. Its arguments and result are not checked. */
   // biome-ignore lint/suspicious/noExplicitAny: any function's type
   fn: <F extends (...args: any[]) => unknown>() => of(schemas.fn<F>(), {}) as RequiredOption<F>,
-  /** A custom kind of option. The `parse` function returns the parsed value, or undefined if the input is invalid. */
+  /**
+   * A custom kind of option. The `parse` function returns the parsed value, or undefined if the input is
+   * invalid.
+   */
   any: kind,
   /** Makes an option optional, without a default. */
   optional<T>(given: OptionKind<T>): DefaultedOption<T | undefined> {

@@ -6,8 +6,8 @@ import { type OptionKind, schemaOf } from "./option-kinds.ts";
 import { check, expectedBy } from "./schemas.ts";
 
 /**
- * A strategy's options by their camelCase names. Each value is a valibot schema, or a result of one of the `option`
- * functions.
+ * A strategy's options by their camelCase names. Each value is a valibot schema, or a result of one of the
+ * `option` functions.
  */
 // biome-ignore lint/suspicious/noExplicitAny: each option has a type of its own
 export type OptionSchemas = Readonly<Record<string, v.GenericSchema | OptionKind<any>>>;
@@ -46,8 +46,8 @@ export function optionNames(specs: OptionSchemas): Map<string, string> {
 }
 
 /**
- * Validates and parses a strategy's options. An option may be written in camelCase, in snake_case, or under an alias such as
- * libcluster's name for it.
+ * Validates and parses a strategy's options. An option may be written in camelCase, in snake_case, or under
+ * an alias such as libcluster's name for it.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` if an option is unknown, missing or invalid
  */
 export function readOptions<S extends OptionSchemas>(

@@ -14,8 +14,8 @@ export interface Registration {
 const WITHDRAW_MS = 2000;
 
 /**
- * A strategy that looks up nodes in a registry, and keeps our own node registered there. The registration is renewed three
- * times per time to live (TTL), until our node begins to shut down.
+ * A strategy that looks up nodes in a registry, and keeps our own node registered there. The registration is
+ * renewed three times per time to live (TTL), until our node begins to shut down.
  * @param lookUp starts the lookups, and adds each lookup to `merged`
  */
 export function registryStrategy(

@@ -6,7 +6,8 @@ import { strategiesError } from "./errors.ts";
 type Load = () => Promise<StrategyFactory<any>>;
 
 /**
- * Maps each strategy's name to its loader function, followed by its module names in libcluster and other Elixir libraries.
+ * Maps each strategy's name to its loader function, followed by its module names in libcluster and other
+ * Elixir libraries.
  */
 const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: string[]]>> = {
   epmd: [async () => (await import("./epmd/index.ts")).epmd, "Cluster.Strategy.Epmd"],
@@ -60,8 +61,8 @@ export const STRATEGY_MODULES: ReadonlyMap<string, readonly string[]> = new Map(
 );
 
 /**
- * Loads a strategy by its name, or by its module name in libcluster or another Elixir library. The `Elixir.` prefix is
- * optional, and `_` may be written instead of `-`.
+ * Loads a strategy by its name, or by its module name in libcluster or another Elixir library. The `Elixir.`
+ * prefix is optional, and `_` may be written instead of `-`.
  * @throws IsthmusError `STRATEGY_UNKNOWN`
  */
 export async function loadStrategy(name: string): Promise<StrategyFactory> {

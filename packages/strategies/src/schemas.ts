@@ -1,9 +1,9 @@
 import * as v from "valibot";
 import { isObject, type JsonObject } from "./json.ts";
 
-// The valibot schemas for single values. Strategy options and the CLI's configuration files both use these schemas, so a
-// boolean or a port is written the same way everywhere. Each error message, such as "must be a port", is printed after the
-// option's name.
+// The valibot schemas for single values. Strategy options and the CLI's configuration files both use these
+// schemas, so a boolean or a port is written the same way everywhere. Each error message, such as "must be a
+// port", is printed after the option's name.
 
 /** A schema that validates an unknown input and converts it to a `T`. */
 export type Schema<T> = v.GenericSchema<unknown, T>;
@@ -11,8 +11,8 @@ export type Schema<T> = v.GenericSchema<unknown, T>;
 /** Documentation and other metadata that {@link about} attaches to a schema. */
 export interface OptionFacts {
   /**
-   * The description that `isthmus explain`, editors and the reference documentation show. If the schema has no default
-   * value, the description must say what happens when the option is omitted.
+   * The description that `isthmus explain`, editors and the reference documentation show. If the schema has
+   * no default value, the description must say what happens when the option is omitted.
    */
   readonly description?: string;
   /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
@@ -51,7 +51,10 @@ export function expectedBy(schema: v.GenericSchema): string {
   return check(schema, Symbol()).issues?.[0].message.replace(/^must be |\.$/g, "") ?? "a value";
 }
 
-/** Builds a schema from a `parse` function, which returns the parsed value, or undefined if the input is invalid. */
+/**
+ * Builds a schema from a `parse` function, which returns the parsed value, or undefined if the input is
+ * invalid.
+ */
 export function parsed<T>(expected: string, parse: (value: unknown) => T | undefined): Schema<T> {
   return v.pipe(
     v.unknown(),
@@ -75,7 +78,9 @@ export const text = textOf("a non-empty string");
 /** The path of a file or folder. */
 export const filePath: Schema<string> = Object.assign(textOf("a path"), { holds: "path" });
 
-/** A whole number. Strings of digits are accepted too, because environment variables and `1_000` are strings. */
+/**
+ * A whole number. Strings of digits are accepted too, because environment variables and `1_000` are strings.
+ */
 export function whole(min: number, max: number, what = "a whole number"): Schema<number> {
   const message = `must be ${what} from ${min} to ${max}.`;
   const digits = v.pipe(
@@ -161,7 +166,10 @@ export const anyMap = v.custom<JsonObject>(isObject, "must be a map of options."
 /** A program and its arguments. */
 export const commandLine: Schema<readonly string[]> = Object.assign(list(text), { holds: "command" });
 
-/** A map of names to strings. Numbers and booleans are converted to strings, so that they need no quotes in YAML. */
+/**
+ * A map of names to strings. Numbers and booleans are converted to strings, so that they need no quotes in
+ * YAML.
+ */
 export const textMap: Schema<Readonly<Record<string, string>>> = Object.assign(
   parsed("a map of names to strings", (value) => {
     const entries = isObject(value) ? Object.entries(value) : undefined;

@@ -14,8 +14,8 @@ export interface TelemetryFailed {
   readonly node: string;
   readonly topologies: readonly string[];
   /**
-   * Why the operation failed. For a connect, this is the reason that libcluster would report. For a disconnect, it is
-   * the error message.
+   * Why the operation failed. For a connect, this is the reason that libcluster would report. For a
+   * disconnect, it is the error message.
    */
   readonly reason: "unreachable" | "not_part_of_network" | (string & {});
   readonly error: IsthmusError;
@@ -40,8 +40,9 @@ export interface TelemetryNode {
 }
 
 /**
- * The names of our `node:diagnostics_channel` channels. The first four correspond to libcluster's telemetry events, such as
- * `[:libcluster, :connect_node, :ok]`. Messages are created only if a channel has subscribers.
+ * The names of our `node:diagnostics_channel` channels. The first four correspond to libcluster's telemetry
+ * events, such as `[:libcluster, :connect_node, :ok]`. Messages are created only if a channel has
+ * subscribers.
  */
 export const TELEMETRY_CHANNELS = {
   /** Our node dialed a node and connected. The message is a {@link TelemetryDone}. */

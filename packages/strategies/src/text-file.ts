@@ -35,7 +35,10 @@ export async function readTextFile(path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads a file synchronously, for use while options are being checked. @throws Error whose message gives the reason */
+/**
+ * Reads a file synchronously, for use while options are being checked.
+ * @throws Error whose message gives the reason
+ */
 export function readTextFileSync(path: string): string {
   const stats = statSync(path);
   // Reject devices, because a device such as /dev/zero reports a size of 0 but never ends.

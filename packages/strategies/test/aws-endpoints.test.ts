@@ -1,4 +1,5 @@
-// Our URLs for ECS and Cloud Map must be those of AWS's own clients. No request is sent: both sides only work out the URL.
+// Our URLs for ECS and Cloud Map must be those of AWS's own clients. No request is sent: both sides only work
+// out the URL.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -28,7 +28,9 @@ export interface ComplianceOptions {
   readonly self?: string;
 }
 
-/** The checks, keyed by the requirement that each one tests. A check rejects if the requirement is not met. */
+/**
+ * The checks, keyed by the requirement that each one tests. A check rejects if the requirement is not met.
+ */
 export type ComplianceCheck = (options: ComplianceOptions) => Promise<void>;
 
 /** Registers a test for each requirement that every strategy must meet. */
@@ -184,7 +186,8 @@ async function running(
       abort.abort(new Error("the check is over"));
       await strategy.stop();
     };
-    // Not awaited, because `start` may take any time. As in a topology, a throw counts as a discovery failure.
+    // Not awaited, because `start` may take any time. As in a topology, a throw counts as a discovery
+    // failure.
     const started = (async () =>
       strategy.start({
         self: options.self ?? "bridge@127.0.0.1",

@@ -17,7 +17,10 @@ it.each(STRATEGY_NAMES)("the page of discovery has a section for %s, with a vali
   (await loadStrategy(name)).from(config);
 });
 
-/** Runs the manual's example for a provider against a mock service with these responses. @returns its first report */
+/**
+ * Runs the manual's example for a provider against a mock service with these responses.
+ * @returns its first report
+ */
 async function firstReport(host: string, answer: Parameters<typeof jsonService>[0], more = {}) {
   const { config } = examples.find((one) => one.config.url?.includes(host));
   const { url, requests } = await jsonService(answer);

@@ -8,7 +8,8 @@ import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import { makeCertificates } from "../../../test/support/trunk-certificates.ts";
 import { runStrategy } from "./support/run-strategy.ts";
 
-// An agent as Nomad's guide to TLS sets it up: a private CA, a certificate for its role, and client certificates.
+// An agent as Nomad's guide to TLS sets it up: a private CA, a certificate for its role, and client
+// certificates.
 const [agent, client] = makeCertificates("server.global.nomad", "cli.global.nomad");
 const folder = mkdtempSync(join(tmpdir(), "isthmus-nomad-tls-"));
 mkdirSync(join(folder, "cas"));

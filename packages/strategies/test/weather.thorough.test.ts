@@ -1,4 +1,5 @@
-// Checks that no working connection is closed when discovery services misbehave. "Weather" means such a fault.
+// Checks that no working connection is closed when discovery services misbehave. "Weather" means such a
+// fault.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer, type ServerResponse } from "node:http";
 import { createServer, type Socket } from "node:net";

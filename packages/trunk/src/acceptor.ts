@@ -20,8 +20,8 @@ export interface AcceptorOptions {
   /** Our site's name. */
   readonly site: string;
   /**
-   * The maximum number of handshakes in progress. At this limit, a new handshake closes the oldest handshake's
-   * connection.
+   * The maximum number of handshakes in progress. At this limit, a new handshake closes the oldest
+   * handshake's connection.
    * @default 64
    */
   readonly maxPending?: number;
@@ -32,8 +32,8 @@ export interface AcceptorOptions {
   /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
   /**
-   * The metadata to announce for a link that does not exist. Metadata is sent before the peer has authenticated, so
-   * it must look like a real link's, or anyone could find out which sites exist.
+   * The metadata to announce for a link that does not exist. Metadata is sent before the peer has
+   * authenticated, so it must look like a real link's, or anyone could find out which sites exist.
    * @default empty
    */
   readonly decoy?: (site: string, link: string) => Buffer;
@@ -43,7 +43,10 @@ export interface AcceptorOptions {
 
 /** Describes a link that a remote site dials. */
 export interface AcceptOptions extends LinkOptions {
-  /** Called once the peer has authenticated. To refuse the peer, throw a `TRUNK_REFUSED` error. @default admits every peer */
+  /**
+   * Called once the peer has authenticated. To refuse the peer, throw a `TRUNK_REFUSED` error.
+   * @default admits every peer
+   */
   readonly admit?: (request: SessionRequest) => void;
   /** @default the acceptor's logger */
   readonly logger?: Logger;
@@ -87,8 +90,8 @@ export class TrunkAcceptor {
   }
 
   /**
-   * Registers a link, so that the remote site can connect to it. After you close the link, connections for it are
-   * refused.
+   * Registers a link, so that the remote site can connect to it. After you close the link, connections for it
+   * are refused.
    * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
    */
   accept(options: AcceptOptions): TrunkLink {

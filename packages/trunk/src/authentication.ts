@@ -1,4 +1,5 @@
-// Checks a site's credentials, and computes the proofs with which two sites show that they know their shared secret.
+// Checks a site's credentials, and computes the proofs with which two sites show that they know their shared
+// secret.
 
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 import { requireShape } from "@isthmus/wire/internal";
@@ -13,8 +14,8 @@ const MIN_SECRET_BYTES = 16;
 /** How two sites authenticate each other. At least one of the two methods is required. */
 export interface CredentialOptions {
   /**
-   * A random secret of at least 16 bytes that both sites share. The secret is never sent. Each side only proves that it
-   * knows the secret.
+   * A random secret of at least 16 bytes that both sites share. The secret is never sent. Each side only
+   * proves that it knows the secret.
    */
   readonly secret?: string | Buffer;
   /** Whether the remote site must present a TLS certificate that contains its site name. @default false */
@@ -55,14 +56,14 @@ export function checkSites(site: string, peer: string): void {
   );
 }
 
-// Each proof includes the sender's role. Otherwise an attacker could send one side's proof back and pass it off as the
-// other side's proof.
+// Each proof includes the sender's role. Otherwise an attacker could send one side's proof back and pass it
+// off as the other side's proof.
 const DIALING = "isthmus trunk 2 dialing\0";
 const ACCEPTING = "isthmus trunk 2 accepting\0";
 
 /**
- * The raw bytes of both HELLO messages. The proofs are computed over these bytes, so nobody can tamper with the nonces,
- * names, versions or options.
+ * The raw bytes of both HELLO messages. The proofs are computed over these bytes, so nobody can tamper with
+ * the nonces, names, versions or options.
  */
 export interface Transcript {
   readonly dialing: Buffer;
@@ -80,8 +81,8 @@ export function dialingProof(secret: Buffer, transcript: Transcript): Buffer {
 }
 
 /**
- * Computes the accepting side's proof that it knows the secret. The proof also covers the session fields of the WELCOME
- * message, so that nobody can tamper with them.
+ * Computes the accepting side's proof that it knows the secret. The proof also covers the session fields of
+ * the WELCOME message, so that nobody can tamper with them.
  */
 export function acceptingProof(secret: Buffer, transcript: Transcript, session: SessionState): Buffer {
   const acknowledged = Buffer.alloc(8);

@@ -1,6 +1,6 @@
 /**
- * Returns advice to append to a connection error if the server's certificate was rejected. Returns an empty string for
- * any other error.
+ * Returns advice to append to a connection error if the server's certificate was rejected. Returns an empty
+ * string for any other error.
  * @param caOption the option that names the CA certificates to trust
  */
 export function certificateAdvice(error: unknown, caOption: string): string {

@@ -1,5 +1,5 @@
-// Encodes and decodes the MessagePack messages of the handshake. They come from unauthenticated peers, so every size is
-// limited and every field is checked.
+// Encodes and decodes the MessagePack messages of the handshake. They come from unauthenticated peers, so
+// every size is limited and every field is checked.
 
 import type { IsthmusError } from "@isthmus/wire";
 import { Decoder, encode } from "@msgpack/msgpack";
@@ -88,8 +88,8 @@ export function encodeHello({ resume, ...hello }: Hello): Buffer {
 }
 
 /**
- * Reads only the list of protocol versions from a HELLO message. This list has the same format in every version. {@link
- * decodeHello} reads the other fields.
+ * Reads only the list of protocol versions from a HELLO message. This list has the same format in every
+ * version. {@link decodeHello} reads the other fields.
  * @throws IsthmusError `TRUNK_PROTOCOL`
  */
 export function helloVersions(message: Message): readonly TrunkVersion[] {
@@ -136,7 +136,10 @@ export function decodeHello(message: Message): Hello {
   return { ...hello, resume: { session: Buffer.from(session), acknowledged } };
 }
 
-/** Whether this is a valid site or link name: not empty, at most {@link MAX_NAME_BYTES} long, and without control characters. */
+/**
+ * Whether this is a valid site or link name: not empty, at most {@link MAX_NAME_BYTES} long, and without
+ * control characters.
+ */
 export function isName(value: unknown): value is string {
   return (
     typeof value === "string" &&

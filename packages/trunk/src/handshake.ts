@@ -75,7 +75,10 @@ export interface DialingOptions extends Introduction {
   readonly link: string;
   readonly credentials: Credentials;
   readonly resume: Resumption | undefined;
-  /** Returns the peer's metadata while the session still has a connection. The handshake must then resume it, or fail. */
+  /**
+   * Returns the peer's metadata while the session still has a connection. The handshake must then resume it,
+   * or fail.
+   */
   readonly connectedTo?: () => Buffer | undefined;
   readonly certificateNames: readonly string[] | undefined;
   /** The protocol versions to offer. @default {@link TRUNK_VERSIONS} */
@@ -165,7 +168,10 @@ export interface AcceptedLink extends Introduction {
 
 export interface AcceptingOptions {
   readonly site: string;
-  /** Looks up the credentials for a site, and the link that it asks for. For an unknown site, the result has neither. */
+  /**
+   * Looks up the credentials for a site, and the link that it asks for. For an unknown site, the result has
+   * neither.
+   */
   readonly lookup: (
     site: string,
     link: string,
@@ -194,8 +200,8 @@ export class AcceptingHandshake implements Handshake {
   }
 
   receive(bytes: Buffer): Buffer | undefined {
-    // Session data has arrived before READY, so READY was lost. The peer already has the session, and will resume it on the
-    // next connection.
+    // Session data has arrived before READY, so READY was lost. The peer already has the session, and will
+    // resume it on the next connection.
     if (this.#pending !== undefined && bytes[0]! < FIRST_ARRAY)
       throw trunkError("TRUNK_GAP", "The last handshake message was lost in transit.");
     const message = decode(bytes);
@@ -212,8 +218,8 @@ export class AcceptingHandshake implements Handshake {
     const theirs = decodeHello(message);
     this.peer = theirs;
     const known = lookup(theirs.site, theirs.link);
-    // Treat an unknown site like a known site with a wrong secret. That way, an attacker cannot find out which site
-    // names exist.
+    // Treat an unknown site like a known site with a wrong secret. That way, an attacker cannot find out
+    // which site names exist.
     const credentials = known.credentials ?? { secret: randomBytes(NONCE_BYTES), certificate: false };
     checkCredentials(theirs, credentials, certificateNames);
     const metadata = synchronous("decoy", decoy?.(theirs.site, theirs.link)) ?? Buffer.alloc(0);
@@ -247,8 +253,9 @@ export class AcceptingHandshake implements Handshake {
     }
     const agreed = terms(ours, theirs, version);
     const state = link.start(theirs.resume, agreed);
-    // `state.acknowledged` says how much of the peer's data we have read, and is sent to the peer in WELCOME. Our
-    // session needs the opposite: how much of our data the peer has read. The peer sent that in its HELLO.
+    // `state.acknowledged` says how much of the peer's data we have read, and is sent to the peer in WELCOME.
+    // Our session needs the opposite: how much of our data the peer has read. The peer sent that in its
+    // HELLO.
     this.#pending = {
       ...state,
       acknowledged: state.resumed ? theirs.resume!.acknowledged : 0,
@@ -302,8 +309,8 @@ function terms(ours: Hello, theirs: Hello, version: TrunkVersion): SessionTerms 
 }
 
 /**
- * Picks the highest major version that both sides support. The minor version is the lower of the two sides' minor
- * versions.
+ * Picks the highest major version that both sides support. The minor version is the lower of the two sides'
+ * minor versions.
  * @throws IsthmusError `TRUNK_VERSION`
  */
 function common(ours: readonly TrunkVersion[], theirs: readonly TrunkVersion[]): TrunkVersion {

@@ -1,6 +1,7 @@
 /**
- * The trunk connects two sites over WebSocket or NATS. It provides byte streams that survive reconnections. `isthmus
- * run` uses a trunk to reach clusters at other sites, and this package lets your own programs do the same.
+ * The trunk connects two sites over WebSocket or NATS. It provides byte streams that survive reconnections.
+ * `isthmus run` uses a trunk to reach clusters at other sites, and this package lets your own programs do the
+ * same.
  * @module @isthmus/trunk
  */
 

@@ -45,7 +45,8 @@ export class KeepAlive {
 
   #due(): void {
     const { keepAliveMs, silenceMs } = this.#limits;
-    // If our own process was paused, it could not receive anything, so the silence says nothing about the peer.
+    // If our own process was paused, it could not receive anything, so the silence says nothing about the
+    // peer.
     const stopped = this.#clock.now() - this.#dueAt > keepAliveMs;
     if (this.#active || stopped) this.#silentMs = 0;
     else this.#silentMs += keepAliveMs;

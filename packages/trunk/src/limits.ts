@@ -4,9 +4,9 @@ import { MIN_WINDOW_BYTES } from "./protocol.ts";
 /** The buffer size and the timeouts of a link. */
 export interface TrunkLimits {
   /**
-   * The flow control window: how many unacknowledged bytes may be in flight in each direction. The sender keeps these
-   * bytes for resending, and the receiver keeps them until they are read. A link carries at most one window per round
-   * trip. If the two sites set different values, the smaller applies.
+   * The flow control window: how many unacknowledged bytes may be in flight in each direction. The sender
+   * keeps these bytes for resending, and the receiver keeps them until they are read. A link carries at most
+   * one window per round trip. If the two sites set different values, the smaller applies.
    * @default 1 MiB
    */
   readonly windowBytes: number;
@@ -15,11 +15,14 @@ export interface TrunkLimits {
   /** A connection is closed when nothing has arrived for this many milliseconds. @default 30000 */
   readonly silenceMs: number;
   /**
-   * How long a session waits for a new connection, in milliseconds. After that, all data in flight is lost. The shorter
-   * setting of the two sites applies. @default 30000
+   * How long a session waits for a new connection, in milliseconds. After that, all data in flight is lost.
+   * The shorter setting of the two sites applies. @default 30000
    */
   readonly graceMs: number;
-  /** The timeout for connecting, in milliseconds. The handshake then gets the same amount of time. @default 10000 */
+  /**
+   * The timeout for connecting, in milliseconds. The handshake then gets the same amount of time.
+   * @default 10000
+   */
   readonly handshakeMs: number;
 }
 

@@ -1,7 +1,7 @@
-// A link is the long-lived relationship between two sites. It has at most one session at a time, and a session can
-// outlive many connections. When the connection breaks, the link suspends the session and starts the grace timer. A
-// handshake that resumes the session cancels the timer. If the timer fires or the peer starts a new session, the old
-// session's stream ends with an error.
+// A link is the long-lived relationship between two sites. It has at most one session at a time, and a
+// session can outlive many connections. When the connection breaks, the link suspends the session and starts
+// the grace timer. A handshake that resumes the session cancels the timer. If the timer fires or the peer
+// starts a new session, the old session's stream ends with an error.
 
 import { randomBytes } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -45,8 +45,9 @@ export interface LinkOptions extends CredentialOptions {
    */
   readonly link?: string;
   /**
-   * Called when a session starts. The stream delivers each byte once and in order, across reconnections. The stream is
-   * closed with an error when the session is lost. End or destroy the stream to start a new session.
+   * Called when a session starts. The stream delivers each byte once and in order, across reconnections. The
+   * stream is closed with an error when the session is lost. End or destroy the stream to start a new
+   * session.
    * @param metadata the remote site's metadata
    */
   readonly onSession: (stream: Duplex, metadata: Buffer) => void;
@@ -59,9 +60,15 @@ export interface LinkOptions extends CredentialOptions {
 export interface SessionRequest {
   /** Describes the peer's connection. */
   readonly wire: string;
-  /** Whether the peer continues the current session. Otherwise it starts a new session, which ends the current one. */
+  /**
+   * Whether the peer continues the current session. Otherwise it starts a new session, which ends the current
+   * one.
+   */
   readonly resumes: boolean;
-  /** Describes the current session's connection. Undefined if there is no session, or if its connection is broken. */
+  /**
+   * Describes the current session's connection. Undefined if there is no session, or if its connection is
+   * broken.
+   */
   readonly holder: string | undefined;
   /** Whether the peer wants a new session even if the current session is in use. */
   readonly replace: boolean;
@@ -176,7 +183,10 @@ export class TrunkLink {
     return this.#session === session && session.idle;
   }
 
-  /** Closes the link and notifies the remote site. Data in flight is lost unless you call {@link TrunkLink.drain} first. */
+  /**
+   * Closes the link and notifies the remote site. Data in flight is lost unless you call
+   * {@link TrunkLink.drain} first.
+   */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -393,7 +403,8 @@ export class TrunkLink {
       wire.close();
     }
     this.#wakeIdle();
-    // Pass the error only if the stream was handed to `onSession`. Otherwise nothing would handle its `error` event.
+    // Pass the error only if the stream was handed to `onSession`. Otherwise nothing would handle its `error`
+    // event.
     session.destroy(announced ? reason : undefined);
     if (!announced) return;
     this.#losses++;

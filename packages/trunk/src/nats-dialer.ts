@@ -24,7 +24,8 @@ export interface NatsDialerOptions extends NatsOptions {
 }
 
 /**
- * Returns a function that opens connections to a remote site over NATS. Every attempt uses its own NATS connection.
+ * Returns a function that opens connections to a remote site over NATS. Every attempt uses its own NATS
+ * connection.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsDialer(options: NatsDialerOptions): OpenWire {
@@ -62,8 +63,8 @@ export function natsDialer(options: NatsDialerOptions): OpenWire {
     const abort = (): void => wire.close();
     signal.addEventListener("abort", abort, { once: true });
     try {
-      // Wait until the server has registered our subscriptions, or we could miss the remote site's answer. This also
-      // tells us if the server denies a subscription.
+      // Wait until the server has registered our subscriptions, or we could miss the remote site's answer.
+      // This also tells us if the server denies a subscription.
       await connection.flush().catch((error: unknown) => Promise.reject(wire.failure ?? error));
       if (wire.failure !== undefined) throw wire.failure;
     } finally {

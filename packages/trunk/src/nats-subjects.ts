@@ -16,9 +16,9 @@ export interface LinkSubjects {
 }
 
 /**
- * Builds the NATS subjects, which all have the form `PREFIX.FROM.TO.KIND.LINK`. FROM is the site that publishes, and TO
- * is the site that subscribes. KIND is `hello`, `data` or `listening`. LINK is the link's name, with each word as a
- * separate token. A bridge names a link after the two clusters that it connects.
+ * Builds the NATS subjects, which all have the form `PREFIX.FROM.TO.KIND.LINK`. FROM is the site that
+ * publishes, and TO is the site that subscribes. KIND is `hello`, `data` or `listening`. LINK is the link's
+ * name, with each word as a separate token. A bridge names a link after the two clusters that it connects.
  */
 export class NatsSubjects {
   readonly #prefix: string;
@@ -77,8 +77,8 @@ function token(name: string): string {
 }
 
 /**
- * Like {@link token}, but for a cluster name inside a link name. The bridge has already escaped every special character
- * in the cluster name except dots, so this function must not escape the `=` sequences again.
+ * Like {@link token}, but for a cluster name inside a link name. The bridge has already escaped every special
+ * character in the cluster name except dots, so this function must not escape the `=` sequences again.
  */
 function clusterToken(word: string): string {
   if (word === "") return "=";

@@ -19,7 +19,10 @@ export interface NatsOptions {
     readonly ca?: string;
     readonly cert?: string;
     readonly key?: string;
-    /** Start TLS before the server sends its greeting. Servers with `handshake_first` need this. @default false */
+    /**
+     * Start TLS before the server sends its greeting. Servers with `handshake_first` need this.
+     * @default false
+     */
     readonly handshakeFirst?: boolean;
   };
   /** The prefix of all subjects. @default "isthmus.trunk" */
@@ -27,8 +30,8 @@ export interface NatsOptions {
 }
 
 /**
- * Builds the NATS client's options for the servers and the login. We parse the URLs ourselves, because the client uses
- * only their host and port.
+ * Builds the NATS client's options for the servers and the login. We parse the URLs ourselves, because the
+ * client uses only their host and port.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsTarget(options: NatsOptions): {
@@ -82,8 +85,9 @@ function invalid(message: string): Error {
 }
 
 /**
- * Returns a function that checks a server's certificate. When a server is given by IP address, the NATS client would check
- * the certificate against "localhost", so the function uses the configured addresses instead.
+ * Returns a function that checks a server's certificate. When a server is given by IP address, the NATS
+ * client would check the certificate against "localhost", so the function uses the configured addresses
+ * instead.
  */
 function identityCheck(
   hosts: readonly string[],

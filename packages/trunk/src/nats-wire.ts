@@ -17,16 +17,16 @@ export interface NatsWireOptions {
 }
 
 /**
- * A {@link Wire} over NATS subjects. NATS keeps messages in order, but may lose some. Every message starts with the
- * connection ID, and a message with nothing after the ID closes the connection.
+ * A {@link Wire} over NATS subjects. NATS keeps messages in order, but may lose some. Every message starts
+ * with the connection ID, and a message with nothing after the ID closes the connection.
  */
 export class NatsWire implements Wire {
   readonly description: string;
   readonly certificateNames = undefined;
   events: WireEvents | undefined;
   /**
-   * The error with which the connection failed. It is stored because a failure can happen during opening, before
-   * `events` is set.
+   * The error with which the connection failed. It is stored because a failure can happen during opening,
+   * before `events` is set.
    */
   failure: IsthmusError | undefined;
   readonly #options: NatsWireOptions;
@@ -56,7 +56,10 @@ export class NatsWire implements Wire {
     else this.fail(trunkError("TRUNK_BROKEN", "The remote site closed the connection over NATS."));
   }
 
-  /** Called when the server denies publishing to `subject`. If this connection uses that subject, the connection fails. */
+  /**
+   * Called when the server denies publishing to `subject`. If this connection uses that subject, the
+   * connection fails.
+   */
   denied(subject: string): void {
     const { hello, outgoing } = this.#options.subjects;
     if (subject === hello || subject === outgoing) this.fail(natsDenied("publish", subject));

@@ -28,15 +28,18 @@ export const KIND = {
   WELCOME: 3,
   /** `[kind]`: the dialing side has accepted the session. */
   READY: 4,
-  /** `[kind, code, text]`: the last message on a connection. If it is sent after READY, it also ends the session. */
+  /**
+   * `[kind, code, text]`: the last message on a connection. If it is sent after READY, it also ends the
+   * session.
+   */
   GOODBYE: 5,
 } as const;
 
 /**
- * The kinds of frame within a session. A frame starts with its kind (one byte), its position in the sender's stream
- * (six bytes), and the position up to which the sender has read the opposite stream (six bytes). The data follows. If
- * the first byte is {@link FIRST_ARRAY} or higher, the message is MessagePack and not a frame. Frames of an unknown
- * kind are ignored.
+ * The kinds of frame within a session. A frame starts with its kind (one byte), its position in the sender's
+ * stream (six bytes), and the position up to which the sender has read the opposite stream (six bytes). The
+ * data follows. If the first byte is {@link FIRST_ARRAY} or higher, the message is MessagePack and not a
+ * frame. Frames of an unknown kind are ignored.
  */
 export const FRAME = {
   DATA: 0,
@@ -48,8 +51,8 @@ export const FRAME = {
 /** The lowest byte that a MessagePack array can start with. */
 export const FIRST_ARRAY = 0x90;
 /**
- * The size of a frame header. Headers count toward the flow control window, which limits how many tiny frames can be in
- * flight.
+ * The size of a frame header. Headers count toward the flow control window, which limits how many tiny frames
+ * can be in flight.
  */
 export const HEADER_BYTES = 13;
 /** The maximum payload of one frame. */
@@ -80,8 +83,8 @@ export interface Resumption {
 /** The first message that each side sends. */
 export interface Hello {
   /**
-   * The dialing side lists the versions that it supports, and the accepting side answers with the version that it
-   * chose.
+   * The dialing side lists the versions that it supports, and the accepting side answers with the version
+   * that it chose.
    */
   readonly versions: readonly TrunkVersion[];
   readonly site: string;
@@ -89,11 +92,14 @@ export interface Hello {
   readonly nonce: Buffer;
   /** Whether proofs of a shared secret are exchanged. Both sides must agree. */
   readonly secret: boolean;
-  /** How many unacknowledged bytes may be in flight. If the two sites announce different values, the smaller applies. */
+  /**
+   * How many unacknowledged bytes may be in flight. If the two sites announce different values, the smaller
+   * applies.
+   */
   readonly window: number;
   /**
-   * How long a session waits for a new connection, in milliseconds. If the two sites announce different values, the
-   * shorter applies.
+   * How long a session waits for a new connection, in milliseconds. If the two sites announce different
+   * values, the shorter applies.
    */
   readonly grace: number;
   /** Application data for the remote site. See `LinkOptions.metadata`. */

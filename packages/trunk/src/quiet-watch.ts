@@ -15,8 +15,8 @@ export interface Watched {
 }
 
 /**
- * Notices within seconds that a connection may be dead, as it is when a NAT gateway has forgotten it. It counts ticks
- * instead of time, so that a pause of our own process is not taken for silence.
+ * Notices within seconds that a connection may be dead, as it is when a NAT gateway has forgotten it. It
+ * counts ticks instead of time, so that a pause of our own process is not taken for silence.
  */
 export class QuietWatch {
   readonly #clock: Clock;
@@ -30,8 +30,9 @@ export class QuietWatch {
   }
 
   /**
-   * @param isStuck whether the last connection delivered none of our data. The line may then be so slow that one frame
-   * delays the ping, and replacing the connection again and again would never let that frame finish.
+   * @param isStuck whether the last connection delivered none of our data. The line may then be so slow that
+   * one frame delays the ping, and replacing the connection again and again would never let that frame
+   * finish.
    */
   start(isStuck: boolean): void {
     this.stop();

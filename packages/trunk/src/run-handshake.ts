@@ -13,9 +13,9 @@ export interface HandshakeResult {
 }
 
 /**
- * Runs a handshake over a connection. After a timeout or a lost message, it closes the connection without sending
- * GOODBYE. The peer may already have completed the handshake, and a GOODBYE would end the peer's session, which can
- * otherwise be resumed.
+ * Runs a handshake over a connection. After a timeout or a lost message, it closes the connection without
+ * sending GOODBYE. The peer may already have completed the handshake, and a GOODBYE would end the peer's
+ * session, which can otherwise be resumed.
  * @returns a function that aborts the handshake, after which `result` is not called
  */
 export function runHandshake(

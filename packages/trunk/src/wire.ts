@@ -1,8 +1,8 @@
 import type { IsthmusError } from "@isthmus/wire";
 
 /**
- * A single connection between two sites, over a WebSocket or NATS subjects. It delivers messages in order, but may lose
- * messages. The session notices a loss when the next message arrives.
+ * A single connection between two sites, over a WebSocket or NATS subjects. It delivers messages in order,
+ * but may lose messages. The session notices a loss when the next message arrives.
  */
 export interface Wire {
   /** The peer's address, for the log. */
@@ -13,13 +13,17 @@ export interface Wire {
    */
   readonly certificateNames: readonly string[] | undefined;
   /**
-   * Whether `send` copies the message. If so, the caller can reuse the buffer once the peer has received the message.
+   * Whether `send` copies the message. If so, the caller can reuse the buffer once the peer has received the
+   * message.
    * @default false
    */
   readonly copies?: boolean;
   /** How many bytes have arrived, including those of an incomplete message, if the transport knows. */
   readonly bytesRead?: number | undefined;
-  /** The callbacks for this connection. Set them in the same turn of the event loop in which the connection is created. */
+  /**
+   * The callbacks for this connection. Set them in the same turn of the event loop in which the connection is
+   * created.
+   */
   events: WireEvents | undefined;
   /** Sends a message. Do not change the buffer afterwards. Does nothing once the connection is closed. */
   send(message: Buffer): void;

@@ -19,8 +19,8 @@ export interface WebSocketListenerTls {
   readonly key: string | Buffer;
   readonly passphrase?: string;
   /**
-   * The CA certificates that client certificates are verified against. If this is set, every remote site must present a
-   * client certificate.
+   * The CA certificates that client certificates are verified against. If this is set, every remote site must
+   * present a client certificate.
    */
   readonly ca?: string | Buffer;
 }
@@ -52,13 +52,16 @@ export interface WebSocketListenerOptions {
 export interface WebSocketListener extends AsyncDisposable {
   readonly port: number;
   /**
-   * Stops accepting connections and closes all open connections. The trunk links that used them stay open. It is
-   * safe to call more than once.
+   * Stops accepting connections and closes all open connections. The trunk links that used them stay open. It
+   * is safe to call more than once.
    */
   close(): Promise<void>;
 }
 
-/** The time limit for a client's TLS handshake. The client then gets the same amount of time for its HTTP request. */
+/**
+ * The time limit for a client's TLS handshake. The client then gets the same amount of time for its HTTP
+ * request.
+ */
 const REQUEST_MS = 10_000;
 
 /**
@@ -136,7 +139,8 @@ function makeServer(tls: WebSocketListenerTls | undefined): Server {
       ...(ca === undefined ? {} : { ca, requestCert: true, rejectUnauthorized: true }),
     });
     const [start] = server.listeners("connection");
-    // Only Node.js starts the TLS handshake from a `connection` listener. On other runtimes, use the server as it is.
+    // Only Node.js starts the TLS handshake from a `connection` listener. On other runtimes, use the server
+    // as it is.
     if (start === undefined) return server;
     return server.removeAllListeners("connection").on("connection", (socket: Socket) => {
       socket.on("error", () => socket.destroy()).setTimeout(REQUEST_MS, () => socket.destroy());

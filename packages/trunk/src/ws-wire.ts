@@ -22,7 +22,10 @@ export class WebSocketWire implements Wire {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket | undefined;
 
-  /** Takes over an open WebSocket. `socket` is its underlying socket, or undefined if the runtime does not expose it. */
+  /**
+   * Takes over an open WebSocket. `socket` is its underlying socket, or undefined if the runtime does not
+   * expose it.
+   */
   constructor(webSocket: WebSocket, socket: Socket | undefined) {
     this.#webSocket = webSocket;
     this.#socket = socket;
@@ -51,7 +54,8 @@ export class WebSocketWire implements Wire {
   send(message: Buffer): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
     const socket = this.#socket;
-    // A frame of the maximum size is usually followed by more frames. Writing them together wakes the peer only once.
+    // A frame of the maximum size is usually followed by more frames. Writing them together wakes the peer
+    // only once.
     if (message.length === MAX_MESSAGE_BYTES && socket?.writableCorked === 0) {
       socket.cork();
       process.nextTick(() => socket.uncork());
@@ -66,8 +70,8 @@ export class WebSocketWire implements Wire {
 }
 
 /**
- * Returns the common name and the alternative names in the peer's certificate, or undefined if there is no verified
- * certificate.
+ * Returns the common name and the alternative names in the peer's certificate, or undefined if there is no
+ * verified certificate.
  */
 function certificateNames(socket: Socket | undefined): readonly string[] | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;

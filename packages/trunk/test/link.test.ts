@@ -262,7 +262,8 @@ describe("a trunk", () => {
       clock.advance(10);
       for (let i = 0; i < 20; i++) await Promise.resolve();
     }
-    // Half of each delay is random, and that half is 0 here. The first delay starts with the clock's first step.
+    // Half of each delay is random, and that half is 0 here. The first delay starts with the clock's first
+    // step.
     expect(at.map((ms) => ms - at[1]!).slice(1)).toEqual([0, 100, 300, 500, 700]);
     link.close();
     expect(clock.pending).toBe(0);

@@ -4,7 +4,10 @@ import { SendLimit } from "../src/send-limit.ts";
 
 const MIB = 1024 * 1024;
 
-/** A sender that always has data. Each call of the result keeps it busy for some time, and reports on that time. */
+/**
+ * A sender that always has data. Each call of the result keeps it busy for some time, and reports on that
+ * time.
+ */
 function line(megabits: number, windowBytes = MIB) {
   const frameMs = CHUNK_BYTES / (megabits * 125);
   const frames: { sentAt: number; acknowledgedAt: number }[] = [];

@@ -8,7 +8,10 @@ import { Cable } from "./cable.ts";
 
 /** Records what happens on one side of a link. */
 export class Notebook {
-  /** The events in order: "up", "data hello", "suspended CODE", "resumed", "lost CODE". Consecutive data is one line. */
+  /**
+   * The events in order: "up", "data hello", "suspended CODE", "resumed", "lost CODE". Consecutive data is
+   * one line.
+   */
   readonly lines: string[] = [];
   /** The metadata of the other side, for each session. */
   readonly metadata: string[] = [];
@@ -67,7 +70,9 @@ export class Notebook {
 
 export const SECRET = "a secret of the two sites";
 
-/** Two sites in memory, where `north` dials and `south` accepts. The test controls time and message delivery. */
+/**
+ * Two sites in memory, where `north` dials and `south` accepts. The test controls time and message delivery.
+ */
 export class TwoSites {
   readonly clock = new FakeClock();
   readonly north = new Notebook();

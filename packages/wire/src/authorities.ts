@@ -1,5 +1,6 @@
-// Node.js trusts only its own list of certificate authorities (CAs), so it refuses a company's CA that every other program on the
-// machine accepts. This file adds the system's CAs for connections that have no `ca` of their own.
+// Node.js trusts only its own list of certificate authorities (CAs), so it refuses a company's CA that every
+// other program on the machine accepts. This file adds the system's CAs for connections that have no `ca` of
+// their own.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -24,7 +25,10 @@ const MAX_CONTEXTS = 16;
 const { getCACertificates } = tls as { getCACertificates?: (type: "default" | "system") => string[] };
 
 let authorities: string[] | undefined;
-/** Parsing the certificates blocks the event loop for tens of milliseconds, which is too slow for every request. */
+/**
+ * Parsing the certificates blocks the event loop for tens of milliseconds, which is too slow for every
+ * request.
+ */
 const contexts = new Map<string, SecureContext>();
 
 /** Whether this Node.js can read the system's CAs. */
@@ -33,8 +37,8 @@ export function readsSystemAuthorities(): boolean {
 }
 
 /**
- * Returns the TLS options to add to a client's own. Without a `ca`, they trust the system's CAs, Node.js's own list and
- * `NODE_EXTRA_CA_CERTS`, as they were at the first call. With a `ca`, nothing is added.
+ * Returns the TLS options to add to a client's own. Without a `ca`, they trust the system's CAs, Node.js's
+ * own list and `NODE_EXTRA_CA_CERTS`, as they were at the first call. With a `ca`, nothing is added.
  */
 export function defaultTrust(
   options: Pick<SecureContextOptions, "ca" | "cert" | "key" | "passphrase"> = {},
@@ -70,7 +74,9 @@ function readAuthorities(): string[] {
   return [...new Map(all.map((pem) => [pem.replace(/\s/g, ""), pem])).values()];
 }
 
-/** OpenSSL reads only the hashed names in the system's folder, so any other file there may be a retired CA. */
+/**
+ * OpenSSL reads only the hashed names in the system's folder, so any other file there may be a retired CA.
+ */
 export function trustedFiles(folder: string, names: readonly string[]): string[] {
   const trusted = resolve(folder) === FOLDER ? names.filter((name) => HASHED_NAME.test(name)) : names;
   return trusted.map((name) => join(folder, name));

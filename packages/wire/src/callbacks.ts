@@ -21,8 +21,8 @@ export function catching<T>(run: () => T, failed: (error: unknown) => void): T |
 }
 
 /**
- * Checks the answer of a hook for which we cannot wait. A promise is truthy, so an async hook that decides about
- * access would otherwise allow everything.
+ * Checks the answer of a hook for which we cannot wait. A promise is truthy, so an async hook that decides
+ * about access would otherwise allow everything.
  * @throws IsthmusError `OPTION_INVALID` if the answer is a promise
  */
 export function synchronous<T>(hook: string, answer: T): T {

@@ -1,4 +1,5 @@
-// When our own TLS files stop working. Peers rarely say why they end a connection, so we have to look ourselves.
+// When our own TLS files stop working. Peers rarely say why they end a connection, so we have to look
+// ourselves.
 
 import { X509Certificate } from "node:crypto";
 
@@ -18,9 +19,9 @@ export function validitiesIn(pem: Pem): Validity[] {
 }
 
 /**
- * Finds the CA whose expiry will end our connections. That is the one which signed `own`, even if its successor is
- * already trusted, or a CA above it that expires sooner. If none signed `own`, or the runtime cannot tell,
- * it is the one that expires last.
+ * Finds the CA whose expiry will end our connections. That is the one which signed `own`, even if its
+ * successor is already trusted, or a CA above it that expires sooner. If none signed `own`, or the runtime
+ * cannot tell, it is the one that expires last.
  * @param own our certificates, each followed by its chain
  * @returns its validity, and the position of its file in `files`
  */
@@ -41,8 +42,8 @@ export function decidingAuthority(
 }
 
 /**
- * Follows the signers from the first certificate of `chain`. Like OpenSSL, this prefers a trusted signer. So a trusted
- * root ends the path, even if the chain also has a copy of it that an older root has signed.
+ * Follows the signers from the first certificate of `chain`. Like OpenSSL, this prefers a trusted signer. So
+ * a trusted root ends the path, even if the chain also has a copy of it that an older root has signed.
  */
 function pathToRoot(
   chain: readonly X509Certificate[],
@@ -62,7 +63,10 @@ function pathToRoot(
   return [...path];
 }
 
-/** Returns why a certificate is not valid at the time `now`, such as "expired on 2026-12-24", or undefined if it is valid. */
+/**
+ * Returns why a certificate is not valid at the time `now`, such as "expired on 2026-12-24", or undefined if
+ * it is valid.
+ */
 export function dateProblem({ from, to }: Validity, now: number): string | undefined {
   if (now > to.getTime()) return `expired on ${dayOf(to)}`;
   return now < from.getTime() ? `is not valid before ${dayOf(from)}` : undefined;

@@ -19,16 +19,22 @@ export interface Clock {
 
 /** How a timer fits into the event loop. */
 export interface TimerOptions {
-  /** Whether the timer keeps the process running. Set it when the program is awaiting the result. @default false */
+  /**
+   * Whether the timer keeps the process running. Set it when the program is awaiting the result.
+   * @default false
+   */
   readonly keepAlive?: boolean;
   /**
-   * Whether to read pending input before the callback runs. Set it for a deadline. If the program was busy, the answer
-   * may have arrived in time and still be unread. @default false
+   * Whether to read pending input before the callback runs. Set it for a deadline. If the program was busy,
+   * the answer may have arrived in time and still be unread. @default false
    */
   readonly afterInput?: boolean;
 }
 
-/** The longest delay that a Node.js timer supports, about 25 days. A timer with a longer delay fires immediately. */
+/**
+ * The longest delay that a Node.js timer supports, about 25 days. A timer with a longer delay fires
+ * immediately.
+ */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** The real clock. It uses the global timers, so a test's fake timers can advance it. */
@@ -57,7 +63,10 @@ function start({ setTimeout, clearTimeout }: Timers, ms: number, run: () => void
 
 /** A timer that fires this late shows that the event loop was blocked. */
 const BLOCKED_MS = 5;
-/** The longest time that a deadline allows for reading the input that piled up while the event loop was blocked. */
+/**
+ * The longest time that a deadline allows for reading the input that piled up while the event loop was
+ * blocked.
+ */
 const CATCH_UP_MS = 250;
 
 function deadline(ms: number, run: () => void, keepAlive: boolean): Timer {
@@ -104,8 +113,9 @@ export interface BackoffOptions {
 }
 
 /**
- * Returns the delay before retry number `attempt`, counted from 0. The upper bound doubles with each attempt, and the delay is a random
- * value between half the bound and the bound, so that many clients do not retry at the same moment.
+ * Returns the delay before retry number `attempt`, counted from 0. The upper bound doubles with each attempt,
+ * and the delay is a random value between half the bound and the bound, so that many clients do not retry at
+ * the same moment.
  * @param random a number in [0, 1)
  */
 export function backoffDelay(attempt: number, options: BackoffOptions, random: number): number {

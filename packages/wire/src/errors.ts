@@ -5,13 +5,16 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 export interface IsthmusErrorOptions {
   /** The underlying error, exactly as it was thrown. */
   readonly cause?: unknown;
-  /** Details for the log, such as node names, limits and offsets. Never put cookies, tokens or message contents here. */
+  /**
+   * Details for the log, such as node names, limits and offsets. Never put cookies, tokens or message
+   * contents here.
+   */
   readonly context?: Readonly<Record<string, unknown>>;
 }
 
 /**
- * The error class of all Isthmus packages. Match on {@link IsthmusError.code}, which is stable. The message is meant for
- * people, and says what happened and what to do.
+ * The error class of all Isthmus packages. Match on {@link IsthmusError.code}, which is stable. The message
+ * is meant for people, and says what happened and what to do.
  */
 export class IsthmusError extends Error {
   override readonly name = "IsthmusError";
@@ -39,8 +42,8 @@ export class IsthmusError extends Error {
 Object.defineProperty(IsthmusError, "name", { value: "IsthmusError" });
 
 /**
- * In an uncaught error, Node.js ignores how a value wants to be printed, and would show the internal fields of every atom.
- * It does not call getters, so such values get one. `console.log` and loggers still show them.
+ * In an uncaught error, Node.js ignores how a value wants to be printed, and would show the internal fields
+ * of every atom. It does not call getters, so such values get one. `console.log` and loggers still show them.
  */
 function withoutInsides(context: IsthmusError["context"]): IsthmusError["context"] {
   const hidden = Object.entries(context).filter(([, value]) => value instanceof Object && INSPECT in value);
@@ -63,5 +66,8 @@ export type ErrorOf<Code extends string> = (
   options?: IsthmusErrorOptions,
 ) => IsthmusError;
 
-/** Creates an {@link IsthmusError}. Each package assigns this function to an {@link ErrorOf} with its own codes. */
+/**
+ * Creates an {@link IsthmusError}. Each package assigns this function to an {@link ErrorOf} with its own
+ * codes.
+ */
 export const newError: ErrorOf<string> = (code, message, options) => new IsthmusError(code, message, options);

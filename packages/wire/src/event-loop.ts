@@ -6,8 +6,9 @@ import { realTime } from "./real-time.ts";
 const neutral = new AsyncResource("isthmus");
 
 /**
- * Runs `run` outside the caller's `AsyncLocalStorage` context. Use it to start something that outlives the caller, such
- * as a socket. Otherwise every later handler would see the context of the request that opened the socket.
+ * Runs `run` outside the caller's `AsyncLocalStorage` context. Use it to start something that outlives the
+ * caller, such as a socket. Otherwise every later handler would see the context of the request that opened
+ * the socket.
  */
 export function detached<T>(run: () => T): T {
   return neutral.runInAsyncScope(run);
@@ -19,8 +20,8 @@ export function nextTurn(run: () => void): void {
 }
 
 /**
- * Keeps the program running until the returned function is called. Our background timers do not do that, so use this
- * wherever the application awaits something that has no deadline.
+ * Keeps the program running until the returned function is called. Our background timers do not do that, so
+ * use this wherever the application awaits something that has no deadline.
  */
 export function stayAlive(): () => void {
   const timer = realTime.setInterval(() => undefined, 2 ** 30);

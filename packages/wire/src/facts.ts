@@ -1,6 +1,6 @@
 /**
- * What an error code means, and what to do about it. Write full sentences, and put identifiers and commands in
- * backquotes.
+ * What an error code means, and what to do about it. Write full sentences, and put identifiers and commands
+ * in backquotes.
  */
 export interface ErrorFact {
   readonly meaning: string;

@@ -4,7 +4,8 @@ import { IsthmusError } from "./errors.ts";
 export interface FrameStream {
   /**
    * Called with the first bytes `[start, end)` of an incomplete frame of `length` bytes.
-   * @returns true to receive the rest through `next`, or false to have the whole frame buffered and passed to `onFrame`
+   * @returns true to receive the rest through `next`, or false to have the whole frame buffered and passed to
+   * `onFrame`
    */
   start(bytes: Buffer, start: number, end: number, length: number): boolean;
   /**
@@ -21,13 +22,14 @@ export interface FrameSplitterOptions {
   /** Larger frames are refused as soon as their length is read. See `onOversized`. */
   readonly maxFrameBytes: number;
   /**
-   * If this is set, a frame that is larger than `maxFrameBytes` is not an error. The callback gets the frame's length
-   * and its first {@link OVERSIZED_HEAD_BYTES} bytes, and may keep those bytes. The rest of the frame is skipped.
+   * If this is set, a frame that is larger than `maxFrameBytes` is not an error. The callback gets the
+   * frame's length and its first {@link OVERSIZED_HEAD_BYTES} bytes, and may keep those bytes. The rest of
+   * the frame is skipped.
    */
   readonly onOversized?: ((head: Buffer, length: number) => void) | undefined;
   /**
-   * Called once per frame, in order, with the bytes `[start, end)` of `bytes`. The bytes are a view of the received
-   * chunk. You may keep them, but then the whole chunk stays in memory.
+   * Called once per frame, in order, with the bytes `[start, end)` of `bytes`. The bytes are a view of the
+   * received chunk. You may keep them, but then the whole chunk stays in memory.
    */
   readonly onFrame: (bytes: Buffer, start: number, end: number) => void;
   /** Receives frames that span several chunks. @default such frames are buffered until they are complete */
@@ -40,26 +42,30 @@ export const OVERSIZED_HEAD_BYTES: number = 64 * 1024;
 /** The maximum size of the initial buffer for a frame that spans chunks. */
 const FIRST_BYTES = 2 * 1024 * 1024;
 /**
- * The factor by which the buffer for an incomplete frame grows. The factor is large because each growth step copies the
- * buffer into newly allocated memory, which is slow.
+ * The factor by which the buffer for an incomplete frame grows. The factor is large because each growth step
+ * copies the buffer into newly allocated memory, which is slow.
  */
 const GROWTH = 64;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Splits a byte stream into length-prefixed frames. A frame that lies within one received chunk is passed on without copying.
- * A frame that spans chunks is buffered, or streamed ({@link FrameSplitterOptions.streamed}). Memory use grows with the bytes
- * that have arrived, not with the announced length.
+ * Splits a byte stream into length-prefixed frames. A frame that lies within one received chunk is passed on
+ * without copying. A frame that spans chunks is buffered, or streamed
+ * ({@link FrameSplitterOptions.streamed}). Memory use grows with the bytes that have arrived, not with the
+ * announced length.
  */
 export class FrameSplitter {
   /**
-   * The size of the length prefix, which is 2 during the handshake and 4 afterwards. If you change it in `onFrame`, the
-   * change applies from the next frame on.
+   * The size of the length prefix, which is 2 during the handshake and 4 afterwards. If you change it in
+   * `onFrame`, the change applies from the next frame on.
    */
   lengthBytes: 2 | 4;
   /** The size limit for frames. If you change it in `onFrame`, the change applies from the next frame on. */
   maxFrameBytes: number;
-  /** Set this in a callback to stop after the current frame. `push` then returns the bytes that it did not process. */
+  /**
+   * Set this in a callback to stop after the current frame. `push` then returns the bytes that it did not
+   * process.
+   */
   paused = false;
   readonly #onFrame: FrameSplitterOptions["onFrame"];
   readonly #onOversized: FrameSplitterOptions["onOversized"];
@@ -117,7 +123,8 @@ export class FrameSplitter {
 
   /**
    * Processes the next received bytes. The caller may reuse `chunk` if the callbacks have kept no part of it.
-   * @returns the unprocessed bytes, if a callback has set `paused`. Push them again later, before any further bytes.
+   * @returns the unprocessed bytes, if a callback has set `paused`. Push them again later, before any further
+   * bytes.
    * @throws IsthmusError `FRAME_TOO_LARGE`, or whatever `onFrame`, `onOversized` or `streamed` throws
    */
   push(chunk: Buffer): Buffer | undefined {
@@ -165,7 +172,10 @@ export class FrameSplitter {
     );
   }
 
-  /** Streams or skips the rest of a frame in `chunk`, from `at` on. Returns the offset after the bytes that were used. */
+  /**
+   * Streams or skips the rest of a frame in `chunk`, from `at` on. Returns the offset after the bytes that
+   * were used.
+   */
   #pass(chunk: Buffer, at: number): number {
     const stop = Math.min(chunk.length, at + this.#left);
     this.#left -= stop - at;
@@ -173,7 +183,10 @@ export class FrameSplitter {
     return stop;
   }
 
-  /** Starts buffering `wanted` bytes, beginning at offset `at` of `chunk`. Returns the offset after the bytes that it used. */
+  /**
+   * Starts buffering `wanted` bytes, beginning at offset `at` of `chunk`. Returns the offset after the bytes
+   * that it used.
+   */
   #gather(chunk: Buffer, at: number, wanted: number): number {
     // The buffer need not be zeroed, because every byte is written before it is read.
     this.#frame = Buffer.allocUnsafeSlow(Math.min(wanted, FIRST_BYTES));
@@ -182,7 +195,10 @@ export class FrameSplitter {
     return this.#fill(chunk, at);
   }
 
-  /** Copies from `chunk` into the frame that is being buffered. Returns the offset in `chunk` after the copied bytes. */
+  /**
+   * Copies from `chunk` into the frame that is being buffered. Returns the offset in `chunk` after the copied
+   * bytes.
+   */
   #fill(chunk: Buffer, at: number): number {
     let frame = this.#frame as Buffer;
     const wanted = this.#wanted;

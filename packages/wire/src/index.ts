@@ -1,6 +1,6 @@
 /**
- * Code that several Isthmus packages share, such as errors, node names, framing, the clock, backoff and the logger
- * interface.
+ * Code that several Isthmus packages share, such as errors, node names, framing, the clock, backoff and the
+ * logger interface.
  * @module @isthmus/wire
  */
 export {

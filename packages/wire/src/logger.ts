@@ -26,8 +26,8 @@ export const stderrLogger: Logger = { ...silentLogger, warn: print, error: print
 const bounded = new WeakSet<Logger>();
 
 /**
- * Wraps the application's logger, so that its failure cannot interrupt the work that we were logging. A warning
- * or an error that it fails to log goes to stderr.
+ * Wraps the application's logger, so that its failure cannot interrupt the work that we were logging. A
+ * warning or an error that it fails to log goes to stderr.
  */
 export function guardedLogger(logger: Logger): Logger {
   if (logger === silentLogger || logger === stderrLogger || bounded.has(logger)) return logger;
@@ -58,8 +58,8 @@ const WINDOW_MS = 30_000;
 /** How many lines with the same message and the same cluster may be logged in one period. */
 const MAX_LINES = 200;
 /**
- * The maximum number of lines in one period that one node or address may cause. This keeps a noisy peer from using up
- * all of `MAX_LINES`.
+ * The maximum number of lines in one period that one node or address may cause. This keeps a noisy peer from
+ * using up all of `MAX_LINES`.
  */
 const MAX_SOURCE_LINES = 50;
 
@@ -72,9 +72,9 @@ interface Window {
 }
 
 /**
- * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds for each
- * `cluster`, and at most 50 times for one `address`, `node` or `peer`. At the end of the 30 seconds, a summary line
- * reports how many lines were omitted. Debug lines are not limited.
+ * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds
+ * for each `cluster`, and at most 50 times for one `address`, `node` or `peer`. At the end of the 30 seconds,
+ * a summary line reports how many lines were omitted. Debug lines are not limited.
  */
 export function boundedLogger(target: Logger, clock: Clock): Logger {
   if (bounded.has(target)) return target;

@@ -3,8 +3,8 @@
 import { homedir, type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 
 /**
- * The user's home folder. A user without `HOME` and without an entry in `/etc/passwd` gets `/nonexistent`, as Debian's
- * system accounts do, so a file there is simply missing.
+ * The user's home folder. A user without `HOME` and without an entry in `/etc/passwd` gets `/nonexistent`, as
+ * Debian's system accounts do, so a file there is simply missing.
  */
 export function homeFolder(env: Readonly<Record<string, string | undefined>> = {}): string {
   try {

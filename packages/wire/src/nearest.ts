@@ -21,8 +21,8 @@ export function nearest(
 }
 
 /**
- * The number of edits that turn `a` into `b`. An edit inserts, removes or replaces a letter, or swaps two adjacent
- * letters.
+ * The number of edits that turn `a` into `b`. An edit inserts, removes or replaces a letter, or swaps two
+ * adjacent letters.
  */
 function editDistance(a: string, b: string): number {
   let twoAbove: number[] = [];

@@ -14,16 +14,16 @@ export interface NodeName {
 const MAX_CHARACTERS = 255;
 
 /**
- * Matches text that people accidentally copy along with a node name, such as `RELEASE_NODE=`, `--name` or a trailing
- * comma.
+ * Matches text that people accidentally copy along with a node name, such as `RELEASE_NODE=`, `--name` or a
+ * trailing comma.
  */
 const AROUND = /^(?:export +)?[A-Z_]+=|^--?s?name +|[,;]$/g;
 const QUOTED = /^(?::?(["'`])([^"']*)\1|:([\w.@-]+)|(?:iex)?\(([^()]+)\)\d*>?)$/;
 
 /**
- * Extracts a node name from pasted text. It accepts `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, the prompts
- * of both shells, and `"a@10.0.0.5"` or `RELEASE_NODE=a@10.0.0.5` from a script or an environment file. Surrounding
- * spaces are removed, and any other text is returned unchanged.
+ * Extracts a node name from pasted text. It accepts `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`,
+ * the prompts of both shells, and `"a@10.0.0.5"` or `RELEASE_NODE=a@10.0.0.5` from a script or an environment
+ * file. Surrounding spaces are removed, and any other text is returned unchanged.
  */
 export function plainNodeName(text: string): string {
   const bare = text.trim().replace(AROUND, "");
@@ -50,8 +50,9 @@ export function isNodeName(full: string): boolean {
 }
 
 /**
- * Explains why a node name is invalid, or returns undefined if it is valid. The caller puts the name in front of the
- * explanation to form a sentence. A valid name has exactly one `@`, two non-empty parts, and at most 255 characters.
+ * Explains why a node name is invalid, or returns undefined if it is valid. The caller puts the name in front
+ * of the explanation to form a sentence. A valid name has exactly one `@`, two non-empty parts, and at most
+ * 255 characters.
  */
 export function nodeNameProblem(full: string): string | undefined {
   const at = full.indexOf("@");
@@ -73,16 +74,16 @@ export function nodeNameProblem(full: string): string | undefined {
 }
 
 /**
- * Whether a BEAM started with long names (`-name`) accepts this host. The host must contain a dot or be an IP address
- * (`inet_tcp_dist:splitnode/3`). Any other host requires short names (`-sname`).
+ * Whether a BEAM started with long names (`-name`) accepts this host. The host must contain a dot or be an IP
+ * address (`inet_tcp_dist:splitnode/3`). Any other host requires short names (`-sname`).
  */
 export function isLongHost(host: string): boolean {
   return host.includes(".") || host.includes(":");
 }
 
 /**
- * Explains why a BEAM never connects to a node with this otherwise valid name, or returns undefined if it does. The
- * caller puts the name in front of the explanation.
+ * Explains why a BEAM never connects to a node with this otherwise valid name, or returns undefined if it
+ * does. The caller puts the name in front of the explanation.
  */
 export function refusedByBeam(full: string): string | undefined {
   const [character] = /[^\w-]/u.exec(full.slice(0, full.indexOf("@"))) ?? [];
@@ -97,8 +98,8 @@ export const LOOPBACK_HOST = { long: "127.0.0.1", short: "localhost" } as const;
 
 /**
  * A multicast address that is reserved for documentation (RFC 6676). Linux, macOS and the BSDs refuse a TCP
- * connection to it without sending a packet, whereas the BSDs may dial a broadcast address. Written as one number,
- * it is a short name that needs no lookup.
+ * connection to it without sending a packet, whereas the BSDs may dial a broadcast address. Written as one
+ * number, it is a short name that needs no lookup.
  */
 export const UNDIALABLE_HOST = { long: "233.252.0.1", short: "3925606401" } as const;
 

@@ -6,8 +6,8 @@ interface Waiting {
 const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls `callback` when a signal is aborted from now on. All callbacks of a signal share one listener, because Node.js
- * searches a signal's listeners whenever one is added or removed.
+ * Calls `callback` when a signal is aborted from now on. All callbacks of a signal share one listener,
+ * because Node.js searches a signal's listeners whenever one is added or removed.
  * @returns a function that removes the callback
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
@@ -33,8 +33,9 @@ function listenTo(signal: AbortSignal): Waiting {
 }
 
 /**
- * Runs `work` with a signal that is aborted when one of `signals` is. Use this instead of `AbortSignal.any` in a loop.
- * On Node.js 20, each result of that function leaves a record in its sources, and stays in memory while it has a listener.
+ * Runs `work` with a signal that is aborted when one of `signals` is. Use this instead of `AbortSignal.any`
+ * in a loop. On Node.js 20, each result of that function leaves a record in its sources, and stays in memory
+ * while it has a listener.
  */
 export async function withAnySignal<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -1,6 +1,7 @@
-// Plain JavaScript can pass any options, and one that we overlook may be a restriction. A shape describes options just
-// well enough to notice that. It accepts every value that has the intended effect, such as "100" for a number, and
-// leaves ranges and contradictions to the code that uses the options. Messages quote no value, which may be a secret.
+// Plain JavaScript can pass any options, and one that we overlook may be a restriction. A shape describes
+// options just well enough to notice that. It accepts every value that has the intended effect, such as "100"
+// for a number, and leaves ranges and contradictions to the code that uses the options. Messages quote no
+// value, which may be a secret.
 
 import { IsthmusError } from "./errors.ts";
 import { nearest } from "./nearest.ts";
@@ -33,7 +34,9 @@ export interface ShapeReport {
   warning(path: OptionPath, message: string): void;
 }
 
-/** Reports where `value` does not fit `shape`. Each message starts with a verb, and follows the option's path. */
+/**
+ * Reports where `value` does not fit `shape`. Each message starts with a verb, and follows the option's path.
+ */
 export function checkShape(value: unknown, shape: OptionShape, path: OptionPath, report: ShapeReport): void {
   if (isAbsent(value) || shape === "any") return;
 
@@ -60,7 +63,10 @@ export function checkShape(value: unknown, shape: OptionShape, path: OptionPath,
   } else checkObject(value as Record<string, unknown>, shape, path, report);
 }
 
-/** @throws IsthmusError with `code` for the first error. Unknown keys that resemble no restriction are accepted. */
+/**
+ * @throws IsthmusError with `code` for the first error. Unknown keys that resemble no restriction are
+ * accepted.
+ */
 export function requireShape(value: unknown, shape: OptionShape, code = "OPTION_INVALID"): void {
   checkShape(value, shape, [], {
     error(path, message) {

@@ -10,7 +10,8 @@ export function rethrow(error: unknown): never {
 
 /**
  * Loads an npm package that only some users need.
- * @param user the feature that needs the package, worded as the start of a sentence, such as "The strategy ec2"
+ * @param user the feature that needs the package, worded as the start of a sentence, such as "The strategy
+ * ec2"
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`
  */
 export async function loadOptional<T>(user: string, name: string, load: () => Promise<T>): Promise<T> {

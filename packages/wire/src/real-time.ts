@@ -2,9 +2,10 @@ import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } fr
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
 /**
- * Timers and a wall clock that an application's fake timers do not affect. Sockets run in real time, so a test
- * that skips a minute must not make a peer look dead, and one that stops time must not stop our own work. We
- * keep the functions from the start, because some test runners also replace the exports of `node:timers`.
+ * Timers and a wall clock that an application's fake timers do not affect. Sockets run in real time, so a
+ * test that skips a minute must not make a peer look dead, and one that stops time must not stop our own
+ * work. We keep the functions from the start, because some test runners also replace the exports of
+ * `node:timers`.
  */
 export const realTime = {
   setTimeout,

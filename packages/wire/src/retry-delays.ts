@@ -1,4 +1,6 @@
-/** The delays before connecting to a node again. `@isthmus/client` and the discovery strategies both use them. */
+/**
+ * The delays before connecting to a node again. `@isthmus/client` and the discovery strategies both use them.
+ */
 import { type BackoffOptions, backoffDelay } from "./clock.ts";
 
 /** How long to wait before the next connection attempt, in milliseconds. */
@@ -14,7 +16,9 @@ export interface RetryDelays {
   readonly lastingMs: number;
 }
 
-/** The maximum delay for a node that rejects our handshake. It is long because that node logs every rejection. */
+/**
+ * The maximum delay for a node that rejects our handshake. It is long because that node logs every rejection.
+ */
 const REFUSED_MS = 15_000;
 
 /** Exponential backoff with jitter. When a long-lived connection closes, the first retry is immediate. */

@@ -8,9 +8,9 @@ import { runInTurns } from "./turns.ts";
 const GRACE_MS = 250;
 
 /**
- * Limits the number of unauthenticated connections. If there are more than `max`, the oldest connections are closed, so
- * that idle connections cannot lock out new clients. Every connection gets at least 250 ms to authenticate, because
- * otherwise a flood of connections would interrupt every handshake.
+ * Limits the number of unauthenticated connections. If there are more than `max`, the oldest connections are
+ * closed, so that idle connections cannot lock out new clients. Every connection gets at least 250 ms to
+ * authenticate, because otherwise a flood of connections would interrupt every handshake.
  */
 export class Strangers<Connection> {
   readonly #max: number;
@@ -27,7 +27,9 @@ export class Strangers<Connection> {
     this.#clock = clock;
   }
 
-  /** The fraction of `max` that is in use. It can exceed 1 while new connections are in their grace period. */
+  /**
+   * The fraction of `max` that is in use. It can exceed 1 while new connections are in their grace period.
+   */
   get usage(): number {
     return this.#since.size / this.#max;
   }
@@ -66,7 +68,8 @@ export class Strangers<Connection> {
 
 /**
  * Limits a server to `max` connections by closing the oldest, as {@link Strangers} does.
- * @returns a function that exempts a connection from the limit, given its socket or the TLS socket on top of it
+ * @returns a function that exempts a connection from the limit, given its socket or the TLS socket on top of
+ * it
  */
 export function closeOldestFirst(server: Server, max: number): (socket: Socket) => void {
   const strangers = new Strangers<Socket>(max, (socket) => socket.destroy());
@@ -80,8 +83,8 @@ export function closeOldestFirst(server: Server, max: number): (socket: Socket) 
 }
 
 /**
- * Returns a key that is the same for a TLS socket and its underlying TCP socket. Node.js has no public API that links
- * the two.
+ * Returns a key that is the same for a TLS socket and its underlying TCP socket. Node.js has no public API
+ * that links the two.
  */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
@@ -89,11 +92,11 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
 
 /**
  * Returns a class that makes an HTTP server parse only the first request of each connection. Pass it as the
- * `IncomingMessage` option of a server that unauthenticated clients can reach. Without it, a client could block the
- * event loop, because Node.js parses all pipelined requests in one go.
+ * `IncomingMessage` option of a server that unauthenticated clients can reach. Without it, a client could
+ * block the event loop, because Node.js parses all pipelined requests in one go.
  *
- * The class marks every request as an upgrade, and stops the parser after its headers. Bun and Deno still emit `request`
- * instead of `upgrade`.
+ * The class marks every request as an upgrade, and stops the parser after its headers. Bun and Deno still
+ * emit `request` instead of `upgrade`.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   // Deno throws if a request that is marked as an upgrade is not a real one.
@@ -114,8 +117,9 @@ const STOP_PARSING = 2;
 type ParsedSocket = Socket & { parser?: { onIncoming?: (...args: unknown[]) => number } };
 
 /**
- * Node.js 26 goes on parsing after an upgrade, and only the private `parser.onIncoming` can stop it. If a later version
- * removes that hook, `upgrade` listeners may get a plain `Duplex` instead of the socket, so they must accept both.
+ * Node.js 26 goes on parsing after an upgrade, and only the private `parser.onIncoming` can stop it. If a
+ * later version removes that hook, `upgrade` listeners may get a plain `Duplex` instead of the socket, so
+ * they must accept both.
  */
 function stopAfterHeaders(socket: ParsedSocket | undefined): void {
   const parser = socket?.parser;
@@ -128,8 +132,8 @@ function stopAfterHeaders(socket: ParsedSocket | undefined): void {
 }
 
 /**
- * Queues work for an unauthenticated connection. All unauthenticated connections together get a single share of the
- * scheduler's time.
+ * Queues work for an unauthenticated connection. All unauthenticated connections together get a single share
+ * of the scheduler's time.
  */
 const runUnauthenticated = (run: () => void): void =>
   runInTurns(Strangers, {
@@ -140,8 +144,8 @@ const runUnauthenticated = (run: () => void): void =>
   });
 
 /**
- * Delays a TLS handshake until the client has sent something and the scheduler has time for it, then calls `start`.
- * Each handshake needs an expensive signature, so any client could otherwise keep the CPU busy.
+ * Delays a TLS handshake until the client has sent something and the scheduler has time for it, then calls
+ * `start`. Each handshake needs an expensive signature, so any client could otherwise keep the CPU busy.
  */
 export function takeTurn(socket: Duplex, start: () => void): void {
   socket.once("readable", () => runUnauthenticated(start));
@@ -151,10 +155,10 @@ export function takeTurn(socket: Duplex, start: () => void): void {
 const PIECE_BYTES = 1024;
 
 /**
- * Makes an unauthenticated socket emit its data in small pieces over several turns of the event loop. A single chunk of
- * 64 KiB could hold ten thousand frames, which would take too long to parse at once. Closes the socket if it sends more
- * than a handshake needs. Call this before adding other listeners, and remove all `readable` listeners once the peer
- * has authenticated.
+ * Makes an unauthenticated socket emit its data in small pieces over several turns of the event loop. A
+ * single chunk of 64 KiB could hold ten thousand frames, which would take too long to parse at once. Closes
+ * the socket if it sends more than a handshake needs. Call this before adding other listeners, and remove all
+ * `readable` listeners once the peer has authenticated.
  */
 export function readInTurns(socket: Duplex): void {
   const isUnauthenticated = (): boolean => socket.listenerCount("readable") > 0;
@@ -171,7 +175,7 @@ export function readInTurns(socket: Duplex): void {
     if (left < 0) socket.destroy();
     else if (socket.read(size) !== null && isUnauthenticated()) wait();
   };
-  // Discard unread data when the socket closes, because the `ws` package would otherwise parse all the remaining data
-  // at once.
+  // Discard unread data when the socket closes, because the `ws` package would otherwise parse all the
+  // remaining data at once.
   socket.on("readable", wait).once("close", () => isUnauthenticated() && socket.read());
 }

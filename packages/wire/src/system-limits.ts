@@ -34,8 +34,9 @@ let timer: NodeJS.Timeout | undefined;
 let warnedAt = Number.NEGATIVE_INFINITY;
 
 /**
- * Warns when a system limit keeps a server from accepting connections. When Node.js runs out of file descriptors, it
- * closes new connections without reporting anything, so this function tries to open a file at regular intervals.
+ * Warns when a system limit keeps a server from accepting connections. When Node.js runs out of file
+ * descriptors, it closes new connections without reporting anything, so this function tries to open a file at
+ * regular intervals.
  */
 export function warnOfLimits(server: Server, logger: Logger): void {
   servers.set(server, logger);

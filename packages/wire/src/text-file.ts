@@ -1,4 +1,6 @@
-/** Why a file's bytes are not valid text. `problem` is the rest of a sentence that starts with the file name. */
+/**
+ * Why a file's bytes are not valid text. `problem` is the rest of a sentence that starts with the file name.
+ */
 export interface EncodingProblem {
   readonly problem: string;
   /** The line of the problem, counting from 1. */
@@ -7,10 +9,14 @@ export interface EncodingProblem {
 
 const UTF8_MARK = "\ufeff";
 
-/** Decodes a file that a user wrote. It must be UTF-8, with or without a byte order mark. Other encodings are reported. */
+/**
+ * Decodes a file that a user wrote. It must be UTF-8, with or without a byte order mark. Other encodings are
+ * reported.
+ */
 export function decodeText(bytes: Uint8Array): string | EncodingProblem {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  // UTF-16 without a byte order mark is often valid UTF-8 too, so detect it by a NUL byte next to the first character.
+  // UTF-16 without a byte order mark is often valid UTF-8 too, so detect it by a NUL byte next to the first
+  // character.
   if (/^(\ufffd\ufffd|\0[\w#"'{-]|[\w#"'{-]\0)/.test(text))
     return { problem: "is in UTF-16, not UTF-8. Save it as UTF-8", line: 1 };
   const at = text.indexOf("\ufffd");
@@ -35,8 +41,8 @@ function isUtf8(bytes: Uint8Array): boolean {
 const INVISIBLE = /[\u00a0\u00ad\u1680\u2000-\u200b\u200e\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff]/u;
 
 /**
- * Finds the first invisible character in a string. Such characters usually come from text that was pasted from a web
- * page or a word processor.
+ * Finds the first invisible character in a string. Such characters usually come from text that was pasted
+ * from a web page or a word processor.
  */
 export function invisibleCharacter(
   text: string,

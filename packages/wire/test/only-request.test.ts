@@ -1,4 +1,5 @@
-// The guard against pipelined requests uses a private hook of Node.js. CI runs this file on every supported version.
+// The guard against pipelined requests uses a private hook of Node.js. CI runs this file on every supported
+// version.
 import { once } from "node:events";
 import { createServer, IncomingMessage } from "node:http";
 import { type AddressInfo, connect } from "node:net";

@@ -23,7 +23,10 @@ export interface Attacker {
   /** Settles when the victim has closed the connection. */
   readonly closed: Promise<unknown>;
   readonly open: boolean;
-  /** One frame, its length in front. Waits while the victim does not read; returns false once the connection is gone. */
+  /**
+   * One frame, its length in front. Waits while the victim does not read; returns false once the connection
+   * is gone.
+   */
   frame(...parts: readonly (Buffer | Uint8Array)[]): Promise<boolean>;
   end(): void;
 }
@@ -60,7 +63,8 @@ export async function attack(options: AttackerOptions): Promise<Attacker> {
       return !socket.destroyed && socket.writable;
     },
     async frame(...parts) {
-      // The victim runs in this process, and the kernel takes megabytes of tiny frames before a write has to wait.
+      // The victim runs in this process, and the kernel takes megabytes of tiny frames before a write has to
+      // wait.
       if (++frames % FRAMES_PER_TURN === 0) await setImmediate();
       if (!attacker.open) return false;
       if (!socket.write(framed(...parts))) {

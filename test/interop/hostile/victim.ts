@@ -17,7 +17,10 @@ export interface Victim {
   readonly events: NodeEvent[];
   /** Why the connection to this node went down, once it has. */
   downReason(name: string): Promise<string>;
-  /** Waits until this node is not connected, and forgets that it ever was: the next attacker may have its name. */
+  /**
+   * Waits until this node is not connected, and forgets that it ever was: the next attacker may have its
+   * name.
+   */
   gone(name: string): Promise<void>;
   /** The code with which an incoming connection was refused, the next to come or an earlier one. */
   refused(): Promise<unknown>;

@@ -5,7 +5,10 @@ import type { Cell } from "../cell.ts";
 /** Something that both ends of a connection do together, with assertions. */
 export interface Scenario {
   readonly name: string;
-  /** Where it makes sense: release of the BEAM, and whether we announce everything we can. @default everywhere */
+  /**
+   * Where it makes sense: release of the BEAM, and whether we announce everything we can.
+   * @default everywhere
+   */
   readonly when?: (release: number, newest: boolean) => boolean;
   run(cell: Cell): Promise<void>;
 }

@@ -1,7 +1,7 @@
 /**
- * Works out where the router could send a signal, for `--explain` and the warnings. A signal can go to a mirror or to the bridge's own
- * node. At the bridge's node, a route or `rpc` rule must export the signal's target. For both paths, we call `decide` once for each
- * node that the rules treat differently.
+ * Works out where the router could send a signal, for `--explain` and the warnings. A signal can go to a
+ * mirror or to the bridge's own node. At the bridge's node, a route or `rpc` rule must export the signal's
+ * target. For both paths, we call `decide` once for each node that the rules treat differently.
  */
 import { anyMatches, groupPattern, intersection, nameByPattern } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -20,11 +20,17 @@ export interface Case {
    * rule allows it.
    */
   readonly isExported: boolean;
-  /** The name that callers have to use (the route's `as`). It is set if the user asked about the process's registered name instead. */
+  /**
+   * The name that callers have to use (the route's `as`). It is set if the user asked about the process's
+   * registered name instead.
+   */
   readonly exportedAs?: string;
 }
 
-/** Names whose requests a mirror handles itself instead of forwarding them, unless the clusters have full trust. */
+/**
+ * Names whose requests a mirror handles itself instead of forwarding them, unless the clusters have full
+ * trust.
+ */
 const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
 
 /**
@@ -33,8 +39,8 @@ const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
  */
 export function casesOf(plan: Plan, asked: Question): Case[] {
   const { from, to, subject } = asked;
-  // The rules cannot tell another site's nodes apart, so that site's bridge counts as the sender. For groups the sender is ignored,
-  // because all nodes of a cluster see the same groups.
+  // The rules cannot tell another site's nodes apart, so that site's bridge counts as the sender. For groups
+  // the sender is ignored, because all nodes of a cluster see the same groups.
   const fromNode = plan.bridges.get(from) ?? (subject === "group" ? undefined : asked.fromNode);
   const question = { ...asked, fromNode, toNode: plan.bridges.get(to) ?? asked.toNode };
   let found: Case[];
@@ -43,7 +49,8 @@ export function casesOf(plan: Plan, asked: Question): Case[] {
   else {
     const atBridge = subject === "name" ? nameCases(plan, question) : functionCases(plan, question);
     const atMirrors = mirrorCases(plan, question, asked.toNode);
-    // If a route exports the target, leave out the mirrors at which the signal is denied, to keep the answer short.
+    // If a route exports the target, leave out the mirrors at which the signal is denied, to keep the answer
+    // short.
     found = [...atBridge, ...atMirrors.filter(({ rule }) => atBridge.length === 0 || rule.allows)];
   }
   return found.length > 0 ? found : [{ question, rule: decide(plan, question).rule, isExported: false }];
@@ -73,7 +80,8 @@ function nameCases(plan: Plan, question: Question): Case[] {
       const name = exported.isPattern ? nameByPattern(exported.as, target.name, asked) : target.name;
       return name === undefined ? [] : on(target, name);
     });
-  // The user may have given the process's registered name instead of its exported name, because rules use the registered name.
+  // The user may have given the process's registered name instead of its exported name, because rules use the
+  // registered name.
   return exports.names.flatMap(({ targets, label }) =>
     targets
       .filter((target) => target.to === to && target.name === asked)
@@ -81,7 +89,10 @@ function nameCases(plan: Plan, question: Question): Case[] {
   );
 }
 
-/** Lists the cases for a function call. Different senders can be served by different exports, so each kind of sender is checked separately. */
+/**
+ * Lists the cases for a function call. Different senders can be served by different exports, so each kind of
+ * sender is checked separately.
+ */
 function functionCases(plan: Plan, question: Question): Case[] {
   const { from, to, target: mfa } = question;
   const on = ({ to, nodes }: Target, asked: Question): Case[] => casesOn(plan, { ...asked, to }, nodes);
@@ -101,7 +112,8 @@ function functionCases(plan: Plan, question: Question): Case[] {
 
 /**
  * Lists the cases for a signal that is sent to a mirror.
- * @param node the receiving node that the user asked about. If that node is at another site, the rules match that site's bridge instead.
+ * @param node the receiving node that the user asked about. If that node is at another site, the rules match
+ * that site's bridge instead.
  */
 function mirrorCases(plan: Plan, question: Question, node = ANY_NODE): Case[] {
   const { from, to, subject, target } = question;

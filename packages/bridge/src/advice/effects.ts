@@ -1,6 +1,7 @@
 /**
- * Warns about `allow` rules and function routes that give more access than they seem to. No list of dangerous functions can be complete, so every
- * function that ships with OTP or Elixir gets a warning unless it is known to be harmless.
+ * Warns about `allow` rules and function routes that give more access than they seem to. No list of dangerous
+ * functions can be complete, so every function that ships with OTP or Elixir gets a warning unless it is
+ * known to be harmless.
  */
 
 import { registeredName, writtenName } from "@isthmus/wire";
@@ -9,7 +10,10 @@ import { type FunctionPattern, validFunctionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
 import { shippedWith } from "./standard-modules.ts";
 
-/** Reports a warning about the access that a rule's `key` gives. `at` is the index in the key's list, if it has a list. */
+/**
+ * Reports a warning about the access that a rule's `key` gives. `at` is the index in the key's list, if it
+ * has a list.
+ */
 export type ReportEffect = (
   key: keyof PolicyRule,
   at: number | undefined,
@@ -27,8 +31,9 @@ const OPERATION_EFFECTS = {
 };
 
 /**
- * Functions that only compute a value, or report the time or version. None of them creates an atom, or takes an argument that could
- * run code (a fun, a module or a struct). If no arity is given, every arity is harmless.
+ * Functions that only compute a value, or report the time or version. None of them creates an atom, or takes
+ * an argument that could run code (a fun, a module or a struct). If no arity is given, every arity is
+ * harmless.
  */
 const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
@@ -64,7 +69,10 @@ const USES_TABLES = "reads or changes any table";
 const READS_STATE = "reveals the state and messages of any process, including the cookie";
 const MAKES_ATOMS = "creates atoms without a limit, which eventually crashes the node";
 
-/** The warning text for well-known dangerous functions. `*` stands for all functions of the modules. The first matching row is used. */
+/**
+ * The warning text for well-known dangerous functions. `*` stands for all functions of the modules. The first
+ * matching row is used.
+ */
 const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect: string])[] = [
   [
     "gen_server gen_statem gen_event gen Elixir.GenServer",
@@ -149,7 +157,10 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
     );
 }
 
-/** Returns the warning for a function that the clusters in `who` may call in the clusters in `where`, or undefined if none is needed. */
+/**
+ * Returns the warning for a function that the clusters in `who` may call in the clusters in `where`, or
+ * undefined if none is needed.
+ */
 export function functionEffect(text: string, who: string, where: string): string | undefined {
   const compiled = validFunctionPattern(text);
   const { module, function: pattern } = compiled;

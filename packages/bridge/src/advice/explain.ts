@@ -1,4 +1,7 @@
-/** Implements `isthmus check --explain`: parses the user's question, passes it to `decide`, and formats the answer. */
+/**
+ * Implements `isthmus check --explain`: parses the user's question, passes it to `decide`, and formats the
+ * answer.
+ */
 import { inspectTerm, parseTerm } from "@isthmus/etf";
 import { isIsthmusError, isNodeName, nearest, registeredName, writtenName } from "@isthmus/wire";
 import { writtenFunction } from "../plan/mfa.ts";
@@ -59,9 +62,10 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Explains which rule allows or denies a signal. Example questions are `shop -> billing call orders`, `shop/shop1@host -> billing exit pid`,
- * `shop -> billing call orders:lookup/1`, `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function,
- * or the name of a group. `shop -> billing broadcast orders:7` asks about a topic of Phoenix.PubSub.
+ * Explains which rule allows or denies a signal. Example questions are `shop -> billing call orders`,
+ * `shop/shop1@host -> billing exit pid`, `shop -> billing call orders:lookup/1`,
+ * `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function, or the name of a
+ * group. `shop -> billing broadcast orders:7` asks about a topic of Phoenix.PubSub.
  */
 export function explain(config: Explained<AnyRouteOptions>, text: string): Answer {
   const parsed = parseQuestion(text, Object.keys(config.clusters));
@@ -86,7 +90,10 @@ export function explain(config: Explained<AnyRouteOptions>, text: string): Answe
   return { allowed, text: write(resultOf(plan, cases[0]!), describeFirst(plan, cases, shown)) };
 }
 
-/** Whether a signal is forwarded. With `policy_mode: log`, that includes denied signals other than function calls. */
+/**
+ * Whether a signal is forwarded. With `policy_mode: log`, that includes denied signals other than function
+ * calls.
+ */
 function crosses(plan: Plan, one: Case): boolean {
   return (
     passesRules(plan, one) &&
@@ -122,7 +129,10 @@ function describeCases(plan: Plan, cases: readonly Case[]): string[] {
   return [...new Set([...lines, ...names]), "to see why, name the nodes: CLUSTER/NODE -> CLUSTER/NODE"];
 }
 
-/** Tells the user which name callers have to use, if the question gave the registered name of a process that a route renames with `as`. */
+/**
+ * Tells the user which name callers have to use, if the question gave the registered name of a process that a
+ * route renames with `as`.
+ */
 function describeRenaming(plan: Plan, one: Case): string[] {
   if (one.exportedAs === undefined || !crosses(plan, one)) return [];
   return [`callers in ${one.question.from} use the name ${one.exportedAs}`];
@@ -282,7 +292,10 @@ function parseQuestion(
   return { question: { ...between, subject: mfa === undefined ? "name" : "rpc", target }, shown };
 }
 
-/** Converts a group name to the form that patterns match, which is Erlang syntax without spaces. It is undefined for an invalid term. */
+/**
+ * Converts a group name to the form that patterns match, which is Erlang syntax without spaces. It is
+ * undefined for an invalid term.
+ */
 function groupName(text: string): string | undefined {
   try {
     return inspectTerm(parseTerm(groupPattern(text).text), { compact: true });

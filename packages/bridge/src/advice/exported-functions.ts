@@ -5,7 +5,9 @@ import { functionExports } from "../policy/decide.ts";
 import { OPERATION } from "../policy/operation.ts";
 import { deniedEverywhere } from "../policy/outcomes.ts";
 
-/** Whether any client may call a function. If no cluster has `clients: true`, the nodes of all clusters count. */
+/**
+ * Whether any client may call a function. If no cluster has `clients: true`, the nodes of all clusters count.
+ */
 export function isExportedToClients(plan: Plan, module: string, name: string, arity: number): boolean {
   const clusters = Object.entries(plan.options.clusters);
   const marked = clusters.filter(([, { clients }]) => clients === true);

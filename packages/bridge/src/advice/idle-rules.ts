@@ -1,4 +1,7 @@
-/** Finds the parts of rules that can have no effect, because nothing exports their targets or because full trust replaces them. */
+/**
+ * Finds the parts of rules that can have no effect, because nothing exports their targets or because full
+ * trust replaces them.
+ */
 import { type OptionPath, writtenName } from "@isthmus/wire";
 import { groupBy } from "../plan/group-by.ts";
 import { intersection } from "../plan/pattern.ts";
@@ -12,7 +15,10 @@ import { SimilarNames } from "./similar-names.ts";
 export const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const;
 /** The keys that restrict or record what an `allow` rule allows. */
 export const SETTINGS = ["audit", "rate", "maxBytes"] as const;
-/** A pattern has to be compared with every export. In a huge file, patterns are no longer checked after this many comparisons. */
+/**
+ * A pattern has to be compared with every export. In a huge file, patterns are no longer checked after this
+ * many comparisons.
+ */
 const MAX_COMPARISONS = 1_000_000;
 
 /** One name, function or group that a route, group or rule makes available. */
@@ -29,7 +35,10 @@ interface Offers {
   readonly similar: SimilarNames<Offer>;
 }
 
-/** Compares the targets of rules with what the configuration exports. A `deny` rule with a misspelt target would deny nothing. */
+/**
+ * Compares the targets of rules with what the configuration exports. A `deny` rule with a misspelt target
+ * would deny nothing.
+ */
 export class UnexportedTargets {
   readonly #plan: Plan;
   readonly #offers = new Map<string, Offers>();
@@ -83,7 +92,10 @@ export class UnexportedTargets {
     });
   }
 
-  /** Whether a rule makes its targets available by itself. A name needs a route or a mirror, and a group needs an entry. */
+  /**
+   * Whether a rule makes its targets available by itself. A name needs a route or a mirror, and a group needs
+   * an entry.
+   */
   #exports(rule: CompiledRule): boolean {
     if (!rule.allows || rule.isDryRun) return false;
     const isWritten = this.#plan.rules.written[rule.position] === rule;
@@ -92,7 +104,10 @@ export class UnexportedTargets {
     return rule.subject === "name" && mirrors.some(({ from, to }) => rule.between(from, to));
   }
 
-  /** Under full trust everything is exported, and the rule gets another warning. With `policy_mode: log`, a mirror forwards any name. */
+  /**
+   * Under full trust everything is exported, and the rule gets another warning. With `policy_mode: log`, a
+   * mirror forwards any name.
+   */
   #reachesAnyName(rule: CompiledRule): boolean {
     const { rules, options } = this.#plan;
     const open = options.policyMode === "log" ? (options.mirrors ?? []) : rules.trusted;

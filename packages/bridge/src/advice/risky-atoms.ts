@@ -1,9 +1,12 @@
-// Decides which atoms we advise a user to list for an untrusted cluster. The sender chooses the atoms that the log
-// suggests, so a module of OTP is advised only if we know that its job is not to run code.
+// Decides which atoms we advise a user to list for an untrusted cluster. The sender chooses the atoms that
+// the log suggests, so a module of OTP is advised only if we know that its job is not to run code.
 
 import { shippedWith } from "./standard-modules.ts";
 
-/** The modules of OTP that neither evaluate nor load code, nor exist to call a function that their caller names. */
+/**
+ * The modules of OTP that neither evaluate nor load code, nor exist to call a function that their caller
+ * names.
+ */
 const PLAIN_MODULES: ReadonlySet<string> = new Set(
   [
     "array atomics base64 binary calendar counters crypto diameter dict digraph et filename ftp gb_sets gb_trees gl",
@@ -12,7 +15,10 @@ const PLAIN_MODULES: ReadonlySet<string> = new Set(
   ].flatMap((line) => line.split(" ")),
 );
 
-/** `shippedWith` takes these for modules by their first letters. In data, they are words such as `USD` or `ssl_mode`. */
+/**
+ * `shippedWith` takes these for modules by their first letters. In data, they are words such as `USD` or
+ * `ssl_mode`.
+ */
 const ORDINARY_WORD = /^(?:[A-Z]|(?:tls|ssl_mode|tls_version|ssh_key)$)/;
 
 /** Whether an atom names a module of OTP, but may be listed all the same. */

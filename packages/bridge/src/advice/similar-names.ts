@@ -6,9 +6,9 @@ const MAX_CLOSE = 4;
 const BASE = 0x01000193;
 
 /**
- * Suggests the intended name for a mistyped name. In a large file, comparing all pairs of names would take minutes. So in large files,
- * two names are compared only if removing at most one letter from each makes them equal. That still finds every name with a single
- * typo.
+ * Suggests the intended name for a mistyped name. In a large file, comparing all pairs of names would take
+ * minutes. So in large files, two names are compared only if removing at most one letter from each makes them
+ * equal. That still finds every name with a single typo.
  */
 export class SimilarNames<T extends { readonly name: string }> {
   readonly #known: readonly T[];
@@ -27,7 +27,10 @@ export class SimilarNames<T extends { readonly name: string }> {
     return nearest(name, names, name.replace(/^Elixir\./, "").length > 5 ? 2 : 1);
   }
 
-  /** A few of the names that are one typo away. Numbered names have dozens of such neighbours, and one suggestion is enough. */
+  /**
+   * A few of the names that are one typo away. Numbered names have dozens of such neighbours, and one
+   * suggestion is enough.
+   */
   #close(name: string): T[] {
     if (this.#index === undefined) {
       this.#index = new Map();
@@ -46,8 +49,9 @@ export class SimilarNames<T extends { readonly name: string }> {
 }
 
 /**
- * Hashes the lower-case name, and each variant of it with one letter removed. The variants are never built as strings, because that
- * would take most of the time of a large reload. A hash collision is harmless, because it only adds a candidate.
+ * Hashes the lower-case name, and each variant of it with one letter removed. The variants are never built as
+ * strings, because that would take most of the time of a large reload. A hash collision is harmless, because
+ * it only adds a candidate.
  */
 function shortened(name: string): number[] {
   const text = name.replace(/^Elixir\./, "").toLowerCase();

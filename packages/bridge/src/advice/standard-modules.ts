@@ -1,6 +1,12 @@
-/** The modules that ship with OTP 25 to 29 and with Elixir. A test compares these lists with the installed releases. */
+/**
+ * The modules that ship with OTP 25 to 29 and with Elixir. A test compares these lists with the installed
+ * releases.
+ */
 
-/** Matches the module prefixes of OTP's applications, and the capitalized modules that OTP generates from ASN.1. */
+/**
+ * Matches the module prefixes of OTP's applications, and the capitalized modules that OTP generates from
+ * ASN.1.
+ */
 const OTP_PREFIXES =
   /^(?:asn1|cerl|dialyzer|diameter|edoc|eunit|megaco|mnesia|observer|reltool|snmp|systools|tftp|wx|xmerl|xref|(?:beam|cdv|ct|cth|dbg|dets|disk_log|docgen|dtls|edlin|erl|erts|et|etop|ftp|httpc|httpd|inet|inet6|inets|io_lib|odbc|prim|pubkey|raw_file_io|ssh|ssl|test_server|tls|typer)(?:_|$)|[A-Z][^.]*$)/;
 

@@ -1,11 +1,12 @@
-// After a node has joined, long polls move to it in waves. If they counted as load, each wave would push all other
-// calls of the service onto the remaining nodes. So this tells which functions are long polls.
+// After a node has joined, long polls move to it in waves. If they counted as load, each wave would push all
+// other calls of the service onto the remaining nodes. So this tells which functions are long polls.
 //
-// Only answers count. A stuck node gives none, so it cannot make an ordinary function look like a poll. The late
-// answers after a stall can, but the next few quick ones undo that.
+// Only answers count. A stuck node gives none, so it cannot make an ordinary function look like a poll. The
+// late answers after a stall can, but the next few quick ones undo that.
 //
-// A slow function may also be working, as a report does, and other calls should then avoid its node. So it counts as
-// a poll only while it has many calls in flight. Those are spread over all nodes, and avoiding them would gain nothing.
+// A slow function may also be working, as a report does, and other calls should then avoid its node. So it
+// counts as a poll only while it has many calls in flight. Those are spread over all nodes, and avoiding them
+// would gain nothing.
 
 import type { Traffic } from "../traffic/traffic.ts";
 

@@ -1,6 +1,9 @@
 import type { Atom } from "@isthmus/etf";
 
-/** The bits of a node's rank. A silent node that has the name is better than a responsive node without the name. */
+/**
+ * The bits of a node's rank. A silent node that has the name is better than a responsive node without the
+ * name.
+ */
 export const RANK = { HAS: 8, ANSWERS: 4, READY: 2, CONNECTED: 1 } as const;
 export const TOP_RANK = RANK.HAS | RANK.ANSWERS | RANK.READY | RANK.CONNECTED;
 /** The rank of a node that must not be chosen. */

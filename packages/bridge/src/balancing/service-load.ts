@@ -1,11 +1,11 @@
 // An API has dozens of functions, and each alone has too few calls to tell a busy or sick node from a healthy
 // one. So the functions of one service (see `serviceKey`) pool what they know about each node.
 //
-// A node that answers with errors at once always looks idle, and `least_busy` would send it most calls. Errors
-// are also ordinary results, though, such as a declined card. So a node is throttled only if it returns
-// significantly more of them than the other nodes. It then gets a fixed fraction of the calls at most, however
-// busy the others are, and those calls show when it has recovered. The functions that still work on that
-// node are not throttled (see `erring-functions.ts`).
+// A node that answers with errors at once always looks idle, and `least_busy` would send it most calls.
+// Errors are also ordinary results, though, such as a declined card. So a node is throttled only if it
+// returns significantly more of them than the other nodes. It then gets a fixed fraction of the calls at
+// most, however busy the others are, and those calls show when it has recovered. The functions that still
+// work on that node are not throttled (see `erring-functions.ts`).
 
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";

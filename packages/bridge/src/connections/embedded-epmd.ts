@@ -1,7 +1,7 @@
-// The epmd that the bridge starts when its host has none. An Erlang node that starts later on the same host registers
-// with this epmd too, so other hosts must be able to reach it just like a real epmd. Clusters with the same epmd port
-// share one server. The server listens on the addresses of the bridge's nodes in those clusters, and stops when no
-// cluster uses it any more.
+// The epmd that the bridge starts when its host has none. An Erlang node that starts later on the same host
+// registers with this epmd too, so other hosts must be able to reach it just like a real epmd. Clusters with
+// the same epmd port share one server. The server listens on the addresses of the bridge's nodes in those
+// clusters, and stops when no cluster uses it any more.
 import { lookup } from "node:dns/promises";
 import { type EpmdServer, ensureEpmdServer, epmdEnvironment, startEpmdServer } from "@isthmus/epmd-client";
 import { isIsthmusError, isLoopback, type Logger } from "@isthmus/wire";
@@ -22,12 +22,16 @@ interface SharedEpmd {
 const ALL_ADDRESSES = ["0.0.0.0", "::"];
 
 /**
- * The running servers, by port. The map is global because two bridges in one process cannot listen on the same port.
+ * The running servers, by port. The map is global because two bridges in one process cannot listen on the
+ * same port.
  */
 const running = new Map<number, SharedEpmd>();
 let queue: Promise<unknown> = Promise.resolve();
 
-/** Runs changes one at a time. Clusters start and stop concurrently, but each change must see the previous result. */
+/**
+ * Runs changes one at a time. Clusters start and stop concurrently, but each change must see the previous
+ * result.
+ */
 function serialized<T>(change: () => Promise<T>): Promise<T> {
   const result = queue.then(change);
   queue = result.catch(() => undefined);
@@ -95,13 +99,16 @@ async function start(
   };
   const startOn = (addresses: readonly string[]): Promise<EpmdServer | undefined> =>
     (mode === "always" ? startEpmdServer : ensureEpmdServer)({ port, addresses, onForeignNode, logger });
-  // If the server cannot listen on one of the addresses, start it on loopback only. `listen` then tries that address
-  // again and logs the failure.
+  // If the server cannot listen on one of the addresses, start it on loopback only. `listen` then tries that
+  // address again and logs the failure.
   const server = await startOn(addresses).catch(() => startOn([]));
   return server && { server, users: new Map() };
 }
 
-/** Updates the server's addresses. A failure is only logged, because our nodes can still register and dial out. */
+/**
+ * Updates the server's addresses. A failure is only logged, because our nodes can still register and dial
+ * out.
+ */
 async function listen({ server, users }: SharedEpmd, logger: Logger): Promise<void> {
   const { port, addresses: before } = server;
   try {

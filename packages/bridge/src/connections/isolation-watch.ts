@@ -30,22 +30,23 @@ export interface IsolationWatchContext {
 }
 
 /**
- * Detects nodes of two clusters that are connected directly. No rule applies to their traffic, and the bridge must not
- * deliver their group messages a second time.
+ * Detects nodes of two clusters that are connected directly. No rule applies to their traffic, and the bridge
+ * must not deliver their group messages a second time.
  *
- * Each round asks one node per cluster for `nodes()`. Once a direct connection is found, every node is asked in every
- * round, because BEAMs connect to each other's peers and more direct connections will follow.
+ * Each round asks one node per cluster for `nodes()`. Once a direct connection is found, every node is asked
+ * in every round, because BEAMs connect to each other's peers and more direct connections will follow.
  *
- * Visible mirrors also appear in `nodes()`. A connection to a visible mirror is not reported as a problem. It already
- * carries group messages, though, so the group export treats it like a direct connection.
+ * Visible mirrors also appear in `nodes()`. A connection to a visible mirror is not reported as a problem. It
+ * already carries group messages, though, so the group export treats it like a direct connection.
  */
 export class IsolationWatch {
   readonly #context: IsolationWatchContext;
   /** The confirmed direct connections, keyed by the node that was asked. */
   readonly #found = new Map<Atom, readonly DirectConnection[]>();
   /**
-   * Suspected direct connections, keyed by the node that was asked. A connection is reported only when it is seen twice
-   * in a row. For a moment after a mirror stops, a connection to that mirror looks like a direct connection.
+   * Suspected direct connections, keyed by the node that was asked. A connection is reported only when it is
+   * seen twice in a row. For a moment after a mirror stops, a connection to that mirror looks like a direct
+   * connection.
    */
   readonly #suspected = new Map<Atom, ReadonlySet<string>>();
   #turn = 0;

@@ -6,12 +6,13 @@ import type { Router } from "../router/router.ts";
 const ADVICE = "If you know that this node belongs to the cluster, add it to discovery.hosts.";
 
 /**
- * Decides which address the bridge dials for a node. Any peer can mention any node name, so the bridge resolves only
- * host names from its configuration or from discovery. Other nodes are dialed at the address that they last connected
- * from. A node that has never connected, such as the remote shell `rem-1a2b-shop@web1`, is dialed at the address of
- * another node on the same host.
+ * Decides which address the bridge dials for a node. Any peer can mention any node name, so the bridge
+ * resolves only host names from its configuration or from discovery. Other nodes are dialed at the address
+ * that they last connected from. A node that has never connected, such as the remote shell
+ * `rem-1a2b-shop@web1`, is dialed at the address of another node on the same host.
  *
- * An IP address in a name is dialed as it is, unless the cluster is untrusted and could thus choose any address.
+ * An IP address in a name is dialed as it is, unless the cluster is untrusted and could thus choose any
+ * address.
  * @throws Error if nothing is known about the node's host
  */
 export function endpointToDial(

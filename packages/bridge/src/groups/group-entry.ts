@@ -21,7 +21,9 @@ export interface GroupStatus {
   readonly shared: number;
   /** The number of members in the exported groups. A process that joined twice counts twice. */
   readonly members: number;
-  /** The number of members that were not exported because of a limit, counted since the entry was configured. */
+  /**
+   * The number of members that were not exported because of a limit, counted since the entry was configured.
+   */
   readonly leftOut: number;
   /** Set while some of those members are still missing from their groups. */
   readonly isIncomplete?: true;
@@ -37,7 +39,10 @@ export interface BroadcastStatus extends Pick<GroupOptions, "topics" | "exceptTo
   readonly filtered: number;
   /** The number of broadcasts that were dropped because another site was too slow. */
   readonly dropped: number;
-  /** The `pool_size` in both clusters. It is set only if the one in `to` is smaller, so that broadcasts are lost. */
+  /**
+   * The `pool_size` in both clusters. It is set only if the one in `to` is smaller, so that broadcasts are
+   * lost.
+   */
   readonly poolSizes?: { readonly from: number; readonly to: number };
 }
 
@@ -70,7 +75,10 @@ export class GroupEntry {
     return anyMatches(this.#patterns, name);
   }
 
-  /** Returns how many of `count` new members still fit into a group of `size`. Logs once when a limit is reached. */
+  /**
+   * Returns how many of `count` new members still fit into a group of `size`. Logs once when a limit is
+   * reached.
+   */
   admit(size: number, count: number): number {
     const { maxMembers = DEFAULT_MAX_MEMBERS, maxMembersPerGroup = DEFAULT_MAX_MEMBERS_PER_GROUP } =
       this.options;

@@ -1,5 +1,6 @@
-// A Phoenix.PubSub sends each broadcast to the worker with the same number on the other nodes. If the receiving cluster
-// has a smaller `pool_size`, the broadcasts for the workers that it lacks are lost before they reach the bridge.
+// A Phoenix.PubSub sends each broadcast to the worker with the same number on the other nodes. If the
+// receiving cluster has a smaller `pool_size`, the broadcasts for the workers that it lacks are lost before
+// they reach the bridge.
 
 import type { PgScope } from "@isthmus/core";
 import { Atom, atom } from "@isthmus/etf";
@@ -15,10 +16,14 @@ interface Scopes {
   readonly there: PgScope;
 }
 
-/** Returns both pool sizes if broadcasts are lost because of them. The site that broadcasts is the one that can tell. */
+/**
+ * Returns both pool sizes if broadcasts are lost because of them. The site that broadcasts is the one that
+ * can tell.
+ */
 export function unequalPools(pubSub: string, { from, here, there }: Scopes): BroadcastStatus["poolSizes"] {
   if (from.isRemote) return undefined;
-  // Only a BEAM has a pool. A bridge announces the workers of other clusters, and a client joins the groups of every pool size.
+  // Only a BEAM has a pool. A bridge announces the workers of other clusters, and a client joins the groups
+  // of every pool size.
   const isOtp = (node: string): boolean => {
     const connection = from.node.connection(atom(node));
     return connection !== undefined && stateOf(connection).system.isOtp === true;

@@ -1,7 +1,7 @@
-// A node accepts connections before its applications have started, and stays connected while the applications stop. For
-// a registered name we can check whether the server is running, but there is no such check for a function. The bridge
-// therefore polls `init:get_status/0` on the nodes that run functions. It does so while there are no calls too, because
-// the next call must not go to a node that has begun to stop meanwhile.
+// A node accepts connections before its applications have started, and stays connected while the applications
+// stop. For a registered name we can check whether the server is running, but there is no such check for a
+// function. The bridge therefore polls `init:get_status/0` on the nodes that run functions. It does so while
+// there are no calls too, because the next call must not go to a node that has begun to stop meanwhile.
 
 import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
@@ -12,7 +12,8 @@ import type { Poll } from "./rounds.ts";
 const POLL_MS = 100;
 const NODES_AT_ONCE = 20;
 /**
- * After this long, a node counts as started whatever it reports. A node that runs a script reports `starting` forever.
+ * After this long, a node counts as started whatever it reports. A node that runs a script reports `starting`
+ * forever.
  */
 const MAX_STARTING_MS = 60_000;
 

@@ -6,9 +6,10 @@ const CHANGED = atom("changed");
 const SIGNAL = atom("signal");
 
 /**
- * Resolves the next time that the connections of a remote BEAM node change. It spawns a process on that node, which
- * subscribes to node events and exits on the first event. The bridge's own disconnect is such an event, so the process
- * never leaks. The process uses only functions that every OTP release has, so no code has to be loaded.
+ * Resolves the next time that the connections of a remote BEAM node change. It spawns a process on that node,
+ * which subscribes to node events and exits on the first event. The bridge's own disconnect is such an event,
+ * so the process never leaks. The process uses only functions that every OTP release has, so no code has to
+ * be loaded.
  * @returns false if the node cannot run this process, in which case the caller must poll
  * @throws IsthmusError if the node disconnects
  */

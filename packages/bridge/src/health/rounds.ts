@@ -1,7 +1,8 @@
 // The one timer behind everything that the bridge does to its nodes at regular intervals.
 //
-// A poll runs whenever the clock passes a multiple of its interval, no matter when it was added. Polls with related
-// intervals therefore run in the same round, where their questions can share a request (`node-watcher.ts`).
+// A poll runs whenever the clock passes a multiple of its interval, no matter when it was added. Polls with
+// related intervals therefore run in the same round, where their questions can share a request
+// (`node-watcher.ts`).
 
 import type { Clock, Timer } from "@isthmus/wire";
 

@@ -1,6 +1,7 @@
-// Every deployment replaces nodes, and every start of a client is a new node. Their entries in a creation map would
-// fill it within months. But an unconnected node may be alive, with its pids arriving through other nodes. So each
-// cluster keeps a fixed number of unconnected nodes, and those whose pids were used least recently go first.
+// Every deployment replaces nodes, and every start of a client is a new node. Their entries in a creation map
+// would fill it within months. But an unconnected node may be alive, with its pids arriving through other
+// nodes. So each cluster keeps a fixed number of unconnected nodes, and those whose pids were used least
+// recently go first.
 //
 // Only nodes that connect make room. A peer that invents node names therefore still reaches the limit.
 

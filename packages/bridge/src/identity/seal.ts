@@ -1,8 +1,9 @@
 import { IDENTIFIER, type RawIdentifier } from "@isthmus/etf/raw";
 
 /**
- * The block cipher Speck64/128 (Beaulieu et al., 2013), with 64-bit blocks and 128-bit keys. It needs no tables, and
- * takes 20 ns per block in plain JavaScript. Results are stored in `high` and `low` to avoid allocating.
+ * The block cipher Speck64/128 (Beaulieu et al., 2013), with 64-bit blocks and 128-bit keys. It needs no
+ * tables, and takes 20 ns per block in plain JavaScript. Results are stored in `high` and `low` to avoid
+ * allocating.
  */
 export class Speck {
   high = 0;
@@ -46,21 +47,21 @@ export class Speck {
 }
 
 /**
- * The number of sealed pids to cache. A small cache is enough, because a few processes send most messages, and each
- * message contains its sender's pid more than once.
+ * The number of sealed pids to cache. A small cache is enough, because a few processes send most messages,
+ * and each message contains its sender's pid more than once.
  */
 const RECENT = 256;
 /**
- * The number of integers in a cache entry. An entry holds the creation, the original `high` and `low`, and the sealed
- * `high` and `low`.
+ * The number of integers in a cache entry. An entry holds the creation, the original `high` and `low`, and
+ * the sealed `high` and `low`.
  */
 const ENTRY = 5;
 
 /**
- * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that the cluster's nodes cannot
- * forge identifiers that they never received. The cipher runs in XEX mode. Its tweak includes the identifier's creation
- * and kind, so a sealed pid is valid for only one node incarnation. For a reference, the tweak also includes the
- * unencrypted words.
+ * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that the cluster's nodes
+ * cannot forge identifiers that they never received. The cipher runs in XEX mode. Its tweak includes the
+ * identifier's creation and kind, so a sealed pid is valid for only one node incarnation. For a reference,
+ * the tweak also includes the unencrypted words.
  */
 export class Seal {
   readonly #speck: Speck;
@@ -79,7 +80,9 @@ export class Seal {
     this.#tweaks = new Speck(key.subarray(16));
   }
 
-  /** Encrypts an identifier's `high` and `low` in place. The identifier's creation must already be translated. */
+  /**
+   * Encrypts an identifier's `high` and `low` in place. The identifier's creation must already be translated.
+   */
   close(identifier: RawIdentifier): void {
     if (identifier.kind !== IDENTIFIER.PID) {
       this.#close(identifier);

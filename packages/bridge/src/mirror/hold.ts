@@ -1,9 +1,14 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 
-/** The longest pause of a connection, in milliseconds, when the peer on that connection has caused the pause. */
+/**
+ * The longest pause of a connection, in milliseconds, when the peer on that connection has caused the pause.
+ */
 const HOLD_MS = 2000;
-/** When other nodes are the cause, a connection may be paused for at most `holdMs` in each period of `everyMs`. */
+/**
+ * When other nodes are the cause, a connection may be paused for at most `holdMs` in each period of
+ * `everyMs`.
+ */
 const OTHERS = { holdMs: 200, everyMs: 10_000 };
 
 /** When each connection's current `OTHERS.everyMs` period began. */
@@ -18,9 +23,9 @@ export function hold(connection: Connection, clock: Clock, onResume?: () => void
 }
 
 /**
- * Like `hold`, but for a pause that other nodes have caused. The total pause is limited by {@link OTHERS}, so that one
- * node cannot block another node by triggering pauses repeatedly. Once the limit is reached, `onResume` is still
- * delayed, but the connection is not paused.
+ * Like `hold`, but for a pause that other nodes have caused. The total pause is limited by {@link OTHERS}, so
+ * that one node cannot block another node by triggering pauses repeatedly. Once the limit is reached,
+ * `onResume` is still delayed, but the connection is not paused.
  */
 export function holdForOthers(connection: Connection, clock: Clock, onResume?: () => void): () => void {
   const now = clock.now();

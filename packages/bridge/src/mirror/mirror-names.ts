@@ -4,8 +4,8 @@ import { nodeNameProblem, parseNodeName } from "@isthmus/wire";
 const NOT_IN_NAME = /[^\w\u0080-\uffff-]/g;
 
 /**
- * Fills in a mirror's `as` template. Where `{host}` appears before the `@`, the host's dots and colons are replaced
- * with dashes.
+ * Fills in a mirror's `as` template. Where `{host}` appears before the `@`, the host's dots and colons are
+ * replaced with dashes.
  */
 export function mirrorName(as: string, node: string): string {
   const { name, host } = parseNodeName(node);
@@ -15,7 +15,10 @@ export function mirrorName(as: string, node: string): string {
   });
 }
 
-/** Replaces `{name}` with the lowest number that gives a free name. Names are reused because each is a permanent atom. */
+/**
+ * Replaces `{name}` with the lowest number that gives a free name. Names are reused because each is a
+ * permanent atom.
+ */
 export function numberedName(as: string, taken: readonly string[]): string {
   for (let number = 1; ; number++) {
     const name = as.replace("{name}", String(number));
@@ -41,14 +44,15 @@ const MAX_OWNED = 10_000;
 export class MirrorNames {
   readonly #taken = new Set<string>();
   /**
-   * The mirror names used by each cluster's nodes. A name stays reserved while its node is down, so that another
-   * cluster cannot take the name.
+   * The mirror names used by each cluster's nodes. A name stays reserved while its node is down, so that
+   * another cluster cannot take the name.
    */
   readonly #owned = new Map<string, Set<string>>();
   readonly #stopping = new Map<string, Promise<void>>();
 
   /**
-   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.stopping} before using the name.
+   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.stopping} before using the
+   * name.
    * @returns false if another mirror has the name, or if it is reserved for another cluster
    */
   take(cluster: string, name: string, of: string): boolean {
@@ -63,7 +67,8 @@ export class MirrorNames {
   }
 
   /**
-   * Resolves when the previous mirror with this name has stopped. Returns undefined if there is nothing to wait for.
+   * Resolves when the previous mirror with this name has stopped. Returns undefined if there is nothing to
+   * wait for.
    */
   stopping(cluster: string, name: string): Promise<void> | undefined {
     return this.#stopping.get(`${cluster} ${name}`);

@@ -27,7 +27,8 @@ export class Mirrors {
   /** The entries that a reload has removed and whose mirrors are still stopping. */
   readonly #retiring = new Set<MirrorEntry>();
   /**
-   * Keyed by the entry's options, trust and visibility, so that a change to any of these values creates a new entry.
+   * Keyed by the entry's options, trust and visibility, so that a change to any of these values creates a new
+   * entry.
    */
   #entries: ReadonlyMap<string, MirrorEntry> = new Map();
 
@@ -38,8 +39,8 @@ export class Mirrors {
   /** Replaces the entries, which must already be validated. Unchanged entries keep their mirrors. */
   configure(given: readonly MirrorOptions[]): void {
     const { router, isVisible } = this.#options;
-    // Changing the trust restarts the mirrors, because their creation depends on it. With full trust a mirror uses its
-    // node's real creation. Otherwise it uses the node's index in the creation map.
+    // Changing the trust restarts the mirrors, because their creation depends on it. With full trust a mirror
+    // uses its node's real creation. Otherwise it uses the node's index in the creation map.
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
     const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
     const before = this.#entries;
@@ -60,10 +61,10 @@ export class Mirrors {
   }
 
   /**
-   * Whether a mirror must stop when a real node with the same name connects. A mirror that does not listen must stop,
-   * because its name can contain any host, and so may belong to a real node of `cluster`. The exception is when the
-   * bridge finds the mirrored node through its configuration or discovery, because the name is then known to be
-   * genuine.
+   * Whether a mirror must stop when a real node with the same name connects. A mirror that does not listen
+   * must stop, because its name can contain any host, and so may belong to a real node of `cluster`. The
+   * exception is when the bridge finds the mirrored node through its configuration or discovery, because the
+   * name is then known to be genuine.
    */
   givesWay(cluster: string, name: string): boolean {
     const mirror = this.status().find((one) => one.from === cluster && one.name === name);

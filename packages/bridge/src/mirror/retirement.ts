@@ -1,7 +1,7 @@
-// Stops a mirror gracefully when its node disconnects or a reload removes it. Closing the mirror's connections fires
-// every monitor on them, and those DOWNs must not overtake the node's last signals. So the bridge first sends the
-// queued signals, and then waits until each receiver has confirmed them. A node's announcement to another site is
-// withdrawn in the same way.
+// Stops a mirror gracefully when its node disconnects or a reload removes it. Closing the mirror's
+// connections fires every monitor on them, and those DOWNs must not overtake the node's last signals. So the
+// bridge first sends the queued signals, and then waits until each receiver has confirmed them. A node's
+// announcement to another site is withdrawn in the same way.
 
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
@@ -35,7 +35,8 @@ export interface Retiring {
 /** Resolves when the mirror can be closed. */
 export async function retire(retiring: Retiring): Promise<void> {
   const { from, to, connection, remote } = retiring;
-  // The node may also have sent its last signals to the mirrors in its own cluster, so wait for those connections too.
+  // The node may also have sent its last signals to the mirrors in its own cluster, so wait for those
+  // connections too.
   const incoming = [...to.mirrors.values()].flatMap((mirror) => mirror.connection(connection.peer) ?? []);
   const arrived = incoming
     .filter((one) => one.peerCreation === connection.peerCreation)
@@ -50,14 +51,16 @@ export async function retire(retiring: Retiring): Promise<void> {
     retiring.onConfirmed?.(one);
   });
   const confirmed = whileProgressing(retiring, Promise.all(confirmations));
-  // The node's later signals will use another connection, so delay them until the earlier signals have been read.
+  // The node's later signals will use another connection, so delay them until the earlier signals have been
+  // read.
   from.map.settle(remote, confirmed);
   retiring.onDrained();
   await confirmed;
 }
 
 /**
- * Waits for `drained`, and then until the peer of a mirror's connection has read everything. Gives up after a timeout.
+ * Waits for `drained`, and then until the peer of a mirror's connection has read everything. Gives up after a
+ * timeout.
  */
 export function untilRead(
   cluster: BridgedCluster,
@@ -84,9 +87,9 @@ async function confirmAll(cluster: BridgedCluster, connection: Connection): Prom
 }
 
 /**
- * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after the node's previous mirror has
- * stopped, which can be slow. With full trust the timeout is longer to allow for that, because a pid that crossed
- * before the mirror started would get the wrong node name.
+ * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after the node's previous
+ * mirror has stopped, which can be slow. With full trust the timeout is longer to allow for that, because a
+ * pid that crossed before the mirror started would get the wrong node name.
  */
 export function untilStarted(
   clock: Clock,

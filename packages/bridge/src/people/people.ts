@@ -116,7 +116,10 @@ export class People {
     });
   }
 
-  /** Returns the function that records a cluster's signals, if the cluster belongs to a person. See `Router.witness`. */
+  /**
+   * Returns the function that records a cluster's signals, if the cluster belongs to a person. See
+   * `Router.witness`.
+   */
   witness(person: string): ((arrived: Arrived) => boolean) | undefined {
     if (!this.has(person)) return undefined;
     return (arrived) => {
@@ -188,7 +191,10 @@ export class People {
     this.#attempt((one) => one.open());
   }
 
-  /** Writes a line about something that cannot be refused. If that fails, the line is written once the file works again. */
+  /**
+   * Writes a line about something that cannot be refused. If that fails, the line is written once the file
+   * works again.
+   */
   #note(person: string, fields: object): void {
     if (!this.#write(person, fields) && this.#postponed.length < MAX_POSTPONED)
       this.#postponed.push(lineOf(person, fields));

@@ -1,5 +1,6 @@
-// Turns an Elixir syntax tree back into code. Since Elixir 1.19, IEx parses a line on the laptop, so the text never reaches the
-// bridge. The result is on one line, and parses to the same tree. Anything that is not a syntax tree is printed as a term.
+// Turns an Elixir syntax tree back into code. Since Elixir 1.19, IEx parses a line on the laptop, so the text
+// never reaches the bridge. The result is on one line, and parses to the same tree. Anything that is not a
+// syntax tree is printed as a term.
 
 import { isUtf8 } from "node:buffer";
 import { Atom, isCharlist, type Term } from "@isthmus/etf";
@@ -208,7 +209,10 @@ class Source {
     return this.#code(tree, callOf(tree)?.name === "::" ? 0 : TIGHTEST);
   }
 
-  /** Prints what is between the quotes of a string or a sigil. @returns undefined for another kind of binary */
+  /**
+   * Prints what is between the quotes of a string or a sigil.
+   * @returns undefined for another kind of binary
+   */
   #interpolated(parts: readonly Term[], escapes: boolean): string | undefined {
     // Check every part first. Printing a part twice at each level of a deep tree would take forever.
     const values = parts.map((part) => (Buffer.isBuffer(part) ? part : interpolationOf(part)));

@@ -3,7 +3,10 @@ import { closeSync, constants, fchmodSync, fstatSync, openSync, writeSync } from
 const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK = 0 } = constants;
 const NEWLINE = 0x0a;
 
-/** Appends lines to a private file. Writes are synchronous, so that the caller can refuse whatever was not recorded. */
+/**
+ * Appends lines to a private file. Writes are synchronous, so that the caller can refuse whatever was not
+ * recorded.
+ */
 export class RecordFile {
   readonly #path: string;
   #file: number | undefined;

@@ -1,5 +1,6 @@
-// Reads what a person typed from the laptop's reply to a shell. Each shell has its own private format. A reply that is not
-// recognized exactly is recorded as a message with its whole term, so a new format makes the record harder to read but loses nothing.
+// Reads what a person typed from the laptop's reply to a shell. Each shell has its own private format. A
+// reply that is not recognized exactly is recorded as a message with its whole term, so a new format makes
+// the record harder to read but loses nothing.
 
 import { Atom, Fun, type Term } from "@isthmus/etf";
 import { elixirSource } from "./record-elixir.ts";
@@ -19,8 +20,9 @@ export function typedText(reply: Term, terms: TermPrinter): string | undefined {
 }
 
 /**
- * IEx 1.20 wraps the syntax tree in a fun that first prints the parser's warnings. Besides the tree, the fun has captured the file
- * name, the parser's options and two lists of warnings, in an order that depends on the compiler.
+ * IEx 1.20 wraps the syntax tree in a fun that first prints the parser's warnings. Besides the tree, the fun
+ * has captured the file name, the parser's options and two lists of warnings, in an order that depends on the
+ * compiler.
  */
 function capturedTree({ module, free }: Fun): Term | undefined {
   if (!module.text.startsWith("Elixir.IEx.")) return undefined;

@@ -1,6 +1,9 @@
 import type { Clock, Timer } from "@isthmus/wire";
 
-/** With these limits, unauthenticated connections can add at most 21 lines in ten minutes, or about half a megabyte a day. */
+/**
+ * With these limits, unauthenticated connections can add at most 21 lines in ten minutes, or about half a
+ * megabyte a day.
+ */
 const PERIOD_MS = 600_000;
 const MAX_KINDS = 10;
 /** Stands for a name that the configuration does not have, because the peer has chosen its text. */
@@ -13,7 +16,10 @@ export interface Refusal {
   readonly reason: string;
 }
 
-/** Merges refusals. The first of each kind is written at once, and the repetitions are written as one line when the period ends. */
+/**
+ * Merges refusals. The first of each kind is written at once, and the repetitions are written as one line
+ * when the period ends.
+ */
 export class Refusals {
   readonly #write: (refusal: Refusal, count: number) => void;
   readonly #clock: Clock;

@@ -1,4 +1,5 @@
-// Prints terms for the record. Compiled code is unreadable, so it appears as a hash, but no data may hide behind one.
+// Prints terms for the record. Compiled code is unreadable, so it appears as a hash, but no data may hide
+// behind one.
 
 import { createHash } from "node:crypto";
 import { gunzipSync } from "node:zlib";
@@ -66,7 +67,10 @@ function isCharacter(code: number): boolean {
   return Number.isInteger(code) && code >= 0 && code <= 0x10ffff;
 }
 
-/** Whether a binary is a `.beam` file, which may be compressed. No text can have the right length in its header. */
+/**
+ * Whether a binary is a `.beam` file, which may be compressed. No text can have the right length in its
+ * header.
+ */
 function isModule(binary: Buffer): boolean {
   let bytes = binary;
   try {

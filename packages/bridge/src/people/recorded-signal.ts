@@ -1,6 +1,6 @@
-// Turns a signal from a laptop into the fields of a line in the record. Every signal gets a line unless `isHarmless` lists it, and
-// docs/guides/remote-shell.md has the same list. Recognizing a call or a shell's input only makes the line
-// easier to read.
+// Turns a signal from a laptop into the fields of a line in the record. Every signal gets a line unless
+// `isHarmless` lists it, and docs/guides/remote-shell.md has the same list. Recognizing a call or a shell's
+// input only makes the line easier to read.
 
 import { SIGNAL, type Signal, signalName } from "@isthmus/core/channel";
 import {
@@ -102,7 +102,8 @@ function isHarmless(arrived: Arrived, body: Term | undefined): boolean {
   if (tag === GEN_CALL && to === REX && isFromBridge)
     return Object.values(VERSION_REQUESTS).some((request) => equals(request, content));
   if (tag !== IO_REPLY || !(replyAs instanceof Reference) || !(to instanceof Pid)) return false;
-  // A process that waits for an io reply monitors the io server, and uses the monitor's reference as the request's ID.
+  // A process that waits for an io reply monitors the io server, and uses the monitor's reference as the
+  // request's ID.
   const waiting = stateOf(source).relations.watched.get(referenceNumbers(replyAs))?.watcherThere;
   return waiting !== undefined && equals(waiting, to) && isAboutTerminal(content);
 }

@@ -1,9 +1,9 @@
 import type { AnyBridgeOptions } from "./options.ts";
 
 /**
- * Returns the nodes of a cluster that the bridge dials without discovery. These are the nodes in `hosts`, and the nodes
- * that routes, mirrors and rules name explicitly. They are dialed in advance, because `first_up` needs to know which
- * nodes are up.
+ * Returns the nodes of a cluster that the bridge dials without discovery. These are the nodes in `hosts`, and
+ * the nodes that routes, mirrors and rules name explicitly. They are dialed in advance, because `first_up`
+ * needs to know which nodes are up.
  * @param listed the cluster's `hosts`
  */
 export function dialledNodes(

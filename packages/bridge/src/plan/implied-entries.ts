@@ -4,9 +4,9 @@ import { type BridgeOptions, type GroupOptions, type MirrorOptions, OWN_NAMES } 
 type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
 
 /**
- * Adds the entries that `presence` and full trust imply. Both features need mirrors of each cluster's nodes in the other cluster,
- * under the nodes' real names. `presence` also exports its groups in the opposite direction. Entries that the configuration already
- * has are not added again.
+ * Adds the entries that `presence` and full trust imply. Both features need mirrors of each cluster's nodes
+ * in the other cluster, under the nodes' real names. `presence` also exports its groups in the opposite
+ * direction. Entries that the configuration already has are not added again.
  */
 export function withImplied<T extends Entries>(options: T): T {
   const given = options.groups ?? [];

@@ -1,8 +1,8 @@
 import { type BridgeOptions, isRemote } from "./options.ts";
 
 /**
- * A link between a local cluster and a cluster at another site. Each bridge treats the link as a small cluster whose only nodes are
- * the two bridges. Both sites derive the same names for these two nodes.
+ * A link between a local cluster and a cluster at another site. Each bridge treats the link as a small
+ * cluster whose only nodes are the two bridges. Both sites derive the same names for these two nodes.
  */
 export interface JoinedClusters {
   /** The remote cluster's name in our configuration. */
@@ -36,7 +36,9 @@ export function joinedClusters({
   return joined;
 }
 
-/** The name of the link. Both sites compute the same name, because both put the dialing site's cluster first. */
+/**
+ * The name of the link. Both sites compute the same name, because both put the dialing site's cluster first.
+ */
 export function linkName(
   { own, remote, link }: Pick<JoinedClusters, "own" | "remote" | "link">,
   dials: boolean,
@@ -45,7 +47,10 @@ export function linkName(
   return dials ? `${escaped(own)} ${escaped(remote)}` : `${escaped(remote)} ${escaped(own)}`;
 }
 
-/** The local cluster that the remote cluster `id` is linked to. It is undefined if `id` is local, or if the choice is ambiguous. */
+/**
+ * The local cluster that the remote cluster `id` is linked to. It is undefined if `id` is local, or if the
+ * choice is ambiguous.
+ */
 export function joinedWith(clusters: BridgeOptions["clusters"], id: string): string | undefined {
   const cluster = clusters[id]!;
   if (!isRemote(cluster)) return undefined;

@@ -1,5 +1,5 @@
-// The keys of a bridge's options. The configuration file has other spellings and short forms, which programs copy from
-// the manual. `satisfies` makes the compiler demand a line here for each new option.
+// The keys of a bridge's options. The configuration file has other spellings and short forms, which programs
+// copy from the manual. `satisfies` makes the compiler demand a line here for each new option.
 
 import { NODE_TLS_SHAPE } from "@isthmus/core/internal";
 import { LISTENER_SHAPE, NATS_SHAPE } from "@isthmus/trunk/internal";

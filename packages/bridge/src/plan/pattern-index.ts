@@ -1,11 +1,11 @@
 import { endsOf } from "./pattern.ts";
 
 /**
- * Finds the few items of a long list whose patterns may match a string, so that lookups stay fast as the list grows. The caller still
- * has to match the whole pattern.
+ * Finds the few items of a long list whose patterns may match a string, so that lookups stay fast as the list
+ * grows. The caller still has to match the whole pattern.
  *
- * Each pattern has two possible index keys: its ends (the text before the first `*` and after the last), and its longest literal part
- * in between. The index uses the key that fewer other patterns share.
+ * Each pattern has two possible index keys: its ends (the text before the first `*` and after the last), and
+ * its longest literal part in between. The index uses the key that fewer other patterns share.
  */
 export class PatternIndex<T> {
   readonly #items: readonly T[];
@@ -71,7 +71,10 @@ export class PatternIndex<T> {
 const MAX_UNINDEXED = 16;
 const INDEXES = new WeakMap<readonly object[], PatternIndex<object>>();
 
-/** Returns the patterns of a list that may match `text`. A long list is indexed on first use, so the list must not change afterwards. */
+/**
+ * Returns the patterns of a list that may match `text`. A long list is indexed on first use, so the list must
+ * not change afterwards.
+ */
 export function narrowed<T extends object>(
   items: readonly T[],
   textOf: (item: T) => string,

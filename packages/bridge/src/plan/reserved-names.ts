@@ -1,6 +1,7 @@
 /**
- * The names that OTP 25 to 29 and Elixir register. A message to one of these processes can take control of its node, so patterns in
- * routes and `allow` rules never match them. To allow such a process, the configuration must give its exact name.
+ * The names that OTP 25 to 29 and Elixir register. A message to one of these processes can take control of
+ * its node, so patterns in routes and `allow` rules never match them. To allow such a process, the
+ * configuration must give its exact name.
  */
 export const RESERVED_NAMES: ReadonlySet<string> = new Set(
   [

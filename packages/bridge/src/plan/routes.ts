@@ -1,6 +1,6 @@
 /**
- * The compiled form of routes. Routes that export the same name or function to a cluster become one export with several targets.
- * An `rpc` rule with `nodes` exports functions too, so it is compiled the same way.
+ * The compiled form of routes. Routes that export the same name or function to a cluster become one export
+ * with several targets. An `rpc` rule with `nodes` exports functions too, so it is compiled the same way.
  */
 import { registeredName } from "@isthmus/wire";
 import { entryId } from "./entry-id.ts";
@@ -31,7 +31,10 @@ export interface Target {
 
 /** The target of a route to a name. */
 export interface NameTarget extends Target {
-  /** The registered name or pattern in `to`, which is what rules match. For a global or via name, this is the route's `as`. */
+  /**
+   * The registered name or pattern in `to`, which is what rules match. For a global or via name, this is the
+   * route's `as`.
+   */
   readonly name: string;
   readonly via: ViaName | undefined;
 }
@@ -54,7 +57,9 @@ export interface FunctionExport {
   /** The function, spelled as in the route or rule. */
   readonly label: string;
   readonly pattern: FunctionPattern;
-  /** Whether the export comes from an `rpc` rule instead of a route. All functions of a rule share one target. */
+  /**
+   * Whether the export comes from an `rpc` rule instead of a route. All functions of a rule share one target.
+   */
   readonly isRule: boolean;
   /** The index of that rule in `policy`. */
   readonly rule?: number;
@@ -132,8 +137,9 @@ function exportsTo(
 }
 
 /**
- * Returns a route's `{:global, name}` or `{:via, Module, name}`, or undefined. Earlier releases read every tuple as a plain atom. For
- * compatibility, a tuple that cannot be used as a via name is still read as an atom, and causes a warning.
+ * Returns a route's `{:global, name}` or `{:via, Module, name}`, or undefined. Earlier releases read every
+ * tuple as a plain atom. For compatibility, a tuple that cannot be used as a via name is still read as an
+ * atom, and causes a warning.
  */
 export function viaOf({ name, as }: RouteOptions, isRemote: boolean): ViaName | undefined {
   if (!isTuple(name) || as === undefined || isRemote) return undefined;
@@ -141,7 +147,10 @@ export function viaOf({ name, as }: RouteOptions, isRemote: boolean): ViaName | 
   return typeof via === "string" ? undefined : via;
 }
 
-/** Finds the export for a name that a caller uses. A literal name wins over patterns, and an earlier pattern over a later one. */
+/**
+ * Finds the export for a name that a caller uses. A literal name wins over patterns, and an earlier pattern
+ * over a later one.
+ */
 export function findName({ names }: PlannedExports, asked: string): NameExport | undefined {
   const matches = ({ as, isPattern, targets }: NameExport): boolean =>
     isPattern && targets.some(({ name }) => nameByPattern(as, name, asked) !== undefined);
@@ -153,7 +162,10 @@ export function ruleId(rule: PolicyRule, index: number): string {
   return rule.id ?? entryId("policy", rule, index);
 }
 
-/** The functions that an `allow` rule exports. A rule without `nodes` applies to what routes and mirrors export. */
+/**
+ * The functions that an `allow` rule exports. A rule without `nodes` applies to what routes and mirrors
+ * export.
+ */
 function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
   const { mode, rpc = [], to: [to] = [] } = rule;
   if (mode === "log" || to === undefined || to === from) return [];

@@ -1,9 +1,11 @@
 /**
- * Finds the few rules that may match a signal, so that a decision does not get slower as the configuration grows.
+ * Finds the few rules that may match a signal, so that a decision does not get slower as the configuration
+ * grows.
  *
- * The index is a tree with one level for each property of a {@link Lookup}. A branch groups its rules by their patterns for that
- * property. Rules without a condition on the property go under `*`. A lookup follows every pattern that may match, and merges the
- * rules in the leaves back into their original order. A branch is split on first use, unless it has only a few rules.
+ * The index is a tree with one level for each property of a {@link Lookup}. A branch groups its rules by
+ * their patterns for that property. Rules without a condition on the property go under `*`. A lookup follows
+ * every pattern that may match, and merges the rules in the leaves back into their original order. A branch
+ * is split on first use, unless it has only a few rules.
  */
 import { groupBy } from "./group-by.ts";
 import { intersection } from "./pattern.ts";
@@ -23,16 +25,22 @@ const LEVELS: readonly ((rule: CompiledRule) => readonly string[] | undefined)[]
 ];
 
 const FIRST_NODE_LEVEL = 3;
-/** The size limit of the cache of node patterns. A peer could otherwise fill the cache by putting a `*` into its node names. */
+/**
+ * The size limit of the cache of node patterns. A peer could otherwise fill the cache by putting a `*` into
+ * its node names.
+ */
 const MAX_CACHED = 64;
-/** The largest branch that is not split further. Checking a few rules one by one is faster than another lookup. */
+/**
+ * The largest branch that is not split further. Checking a few rules one by one is faster than another
+ * lookup.
+ */
 const MAX_LEAF = 4;
 
 type Leaf = readonly CompiledRule[];
 
 /**
- * Iterates in order over the rules in several leaves. A generator would be too slow, because this runs for every signal that misses
- * the router's cache.
+ * Iterates in order over the rules in several leaves. A generator would be too slow, because this runs for
+ * every signal that misses the router's cache.
  */
 class Candidates {
   readonly #leaves: readonly Leaf[];
@@ -64,7 +72,10 @@ export class RuleIndex {
   readonly #rules: readonly CompiledRule[];
   readonly #level: number;
   #branches: PatternIndex<readonly [pattern: string, branch: RuleIndex]> | undefined;
-  /** A cache keyed by node pattern. Each value holds the rules that apply to at least one node matching the pattern. */
+  /**
+   * A cache keyed by node pattern. Each value holds the rules that apply to at least one node matching the
+   * pattern.
+   */
   #overlapping: Map<string, RuleIndex> | undefined;
 
   /** Caches the last lookup, because the same lookup is usually repeated for each operation. */
@@ -78,7 +89,8 @@ export class RuleIndex {
 
   /**
    * Finds the rules that may match. The caller still has to check each of them.
-   * @param hasPatterns whether the lookup's node names are patterns. A rule is then a candidate if it applies to any matching node.
+   * @param hasPatterns whether the lookup's node names are patterns. A rule is then a candidate if it applies
+   * to any matching node.
    */
   candidates(lookup: Lookup, hasPatterns = false): Candidates {
     let last = this.#last;

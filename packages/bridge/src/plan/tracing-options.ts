@@ -5,7 +5,11 @@ import type { OptionPath } from "@isthmus/wire";
 
 /** Which calls are recorded as spans, and where the spans are sent. */
 export interface TracingOptions {
-  /** The fraction of calls to sample, from 0 to 1. If the caller sent a trace context, its sampled flag decides instead. @default 0.01 */
+  /**
+   * The fraction of calls to sample, from 0 to 1. If the caller sent a trace context, its sampled flag
+   * decides instead.
+   * @default 0.01
+   */
   readonly sample?: number;
   /** Where spans are exported. @default none, so the slowest calls appear only in the bridge's status */
   readonly otlp?: OtlpOptions;
@@ -23,14 +27,20 @@ export interface OtlpOptions {
   readonly gzip?: boolean;
   /** How long one request may take. @default 10000 */
   readonly timeoutMs?: number;
-  /** Certificates for an `https` URL. @default the system's certificate authorities, and no client certificate */
+  /**
+   * Certificates for an `https` URL.
+   * @default the system's certificate authorities, and no client certificate
+   */
   readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key">;
 }
 
 /** The default of {@link TracingOptions.sample}. */
 export const DEFAULT_SAMPLE = 0.01;
 
-/** Reports invalid tracing options. The messages never quote the URL or a header's value, which may be secrets. */
+/**
+ * Reports invalid tracing options. The messages never quote the URL or a header's value, which may be
+ * secrets.
+ */
 export function checkTracing(
   { sample = DEFAULT_SAMPLE, otlp }: TracingOptions,
   report: (path: OptionPath, message: string) => void,

@@ -21,7 +21,10 @@ export interface TrunkOptions {
 
 /** How to reach and authenticate another site. */
 export interface SiteOptions extends CredentialOptions {
-  /** The transports for connecting to the site, which are tried in turn. Leave this out for a site that connects to us. */
+  /**
+   * The transports for connecting to the site, which are tried in turn. Leave this out for a site that
+   * connects to us.
+   */
   readonly open?: readonly OpenWire[];
   /** Delays between attempts to connect. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;

@@ -17,8 +17,8 @@ export function isTuple(name: string): boolean {
 }
 
 /**
- * Parses `{:global, name}` or `{:via, Module, name}`. The first element shows whether the tuple is in Elixir or Erlang syntax, which
- * matters because `"text"` is a binary in Elixir and a list in Erlang.
+ * Parses `{:global, name}` or `{:via, Module, name}`. The first element shows whether the tuple is in Elixir
+ * or Erlang syntax, which matters because `"text"` is a binary in Elixir and a list in Erlang.
  * @returns the parsed name, or an error message if the text has neither form
  */
 export function parseViaName(text: string): ViaName | string {

@@ -1,7 +1,8 @@
 // `erpc` catches a function's failure, and the bridge reports it within limits. But a request with an
 // improper list crashes outside the function, and its node then logs all of it, however large it is.
 //
-// The copier has already seen the tail of every list. Unless one was improper, the arguments need not be read again.
+// The copier has already seen the tail of every list. Unless one was improper, the arguments need not be read
+// again.
 
 import type { TermWriter } from "@isthmus/etf";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";

@@ -66,7 +66,10 @@ export class Decision {
     this.tally = tally;
   }
 
-  /** Whether a term is denied for containing a fun or a native record. `found` has the `FOUND` bits that the copier reported. */
+  /**
+   * Whether a term is denied for containing a fun or a native record. `found` has the `FOUND` bits that the
+   * copier reported.
+   */
   denies(found: number): boolean {
     return (found & this.#deniedContent) !== 0;
   }

@@ -1,4 +1,5 @@
-// Reads what a message is to its receiver, for the strict boundary: a request, an answer, a broadcast or a plain message.
+// Reads what a message is to its receiver, for the strict boundary: a request, an answer, a broadcast or a
+// plain message.
 
 import { type Atom, atom, Pid, Reference, type TermWriter } from "@isthmus/etf";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
@@ -16,7 +17,10 @@ export interface CallTag {
   readonly ref: Reference;
   /** Where the answer goes. Without an alias, it goes to the caller's pid. */
   readonly alias?: Reference;
-  /** The rest of the tag, which an answer must repeat. It is the atom for `{Ref, Node}`, and `io` for an io request. */
+  /**
+   * The rest of the tag, which an answer must repeat. It is the atom for `{Ref, Node}`, and `io` for an io
+   * request.
+   */
   readonly shape: "ref" | "alias" | "nested" | "io" | Atom;
 }
 
@@ -24,7 +28,10 @@ export interface CallTag {
 export interface Request {
   readonly caller: Pid;
   readonly tag?: CallTag;
-  /** The alias that gets the values of a worker's stream, and how many values may come before the reader asks for more. */
+  /**
+   * The alias that gets the values of a worker's stream, and how many values may come before the reader asks
+   * for more.
+   */
   readonly stream?: Credit | undefined;
   /** The atom with which the request starts. */
   readonly name?: Atom | undefined;
@@ -94,7 +101,10 @@ function readStage(): Form {
   return stage instanceof Pid && term.tag === TAG.REFERENCE ? { ...PLAIN, stage } : UNRECOGNIZED;
 }
 
-/** Reads `{Tag, Answer}`, `{Pid, Request}` for `rex`, or an event manager's `{Pid, From, Request}`, which is plain to any other receiver. */
+/**
+ * Reads `{Tag, Answer}`, `{Pid, Request}` for `rex`, or an event manager's `{Pid, From, Request}`, which is
+ * plain to any other receiver.
+ */
 function readUnlabelled(size: number, isForRex: boolean): Form {
   if (term.tag === TAG.PID) {
     const caller = term.identifier() as Pid;

@@ -1,9 +1,11 @@
 /**
- * Answers a question for many nodes at once. The node patterns in the rules divide all possible nodes into classes. All
- * nodes of a class get the same verdict, so we ask `decide` about only one example of each class.
+ * Answers a question for many nodes at once. The node patterns in the rules divide all possible nodes into
+ * classes. All nodes of a class get the same verdict, so we ask `decide` about only one example of each
+ * class.
  *
- * The example is the pattern's text, used as a node name. For instance, the name `billing*` stands for all nodes that
- * start with `billing`. This works because a pattern matches that name only if it matches all of those nodes.
+ * The example is the pattern's text, used as a node name. For instance, the name `billing*` stands for all
+ * nodes that start with `billing`. This works because a pattern matches that name only if it matches all of
+ * those nodes.
  */
 import { intersection } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -18,13 +20,15 @@ export interface Outcome {
 }
 
 /**
- * Yields the outcomes of a question whose nodes are patterns or missing. The first outcome is for the nodes that no rule mentions.
- * @param index the rules whose nodes are used as examples. By default these are all rules with a condition on nodes.
+ * Yields the outcomes of a question whose nodes are patterns or missing. The first outcome is for the nodes
+ * that no rule mentions.
+ * @param index the rules whose nodes are used as examples. By default these are all rules with a condition on
+ * nodes.
  */
 export function* outcomes(plan: Plan, question: Question, index = plan.rules.forNodes): Generator<Outcome> {
   const { fromNode: senders = ANY_NODE, toNode: receivers = ANY_NODE } = question;
-  // `last` tracks how far down the rule list any decision has gone. Later rules are never reached, so they cannot
-  // change an outcome.
+  // `last` tracks how far down the rule list any decision has gone. Later rules are never reached, so they
+  // cannot change an outcome.
   let last = decide(plan, question).rule;
   yield { fromNode: senders, toNode: receivers, rule: last };
   const asked = new Set([`${senders} ${receivers}`]);
@@ -40,8 +44,8 @@ export function* outcomes(plan: Plan, question: Question, index = plan.rules.for
 }
 
 /**
- * Returns the denying rule if a signal is denied on every node. If different rules deny it on different nodes, returns the rule that
- * decides for nodes without a rule of their own.
+ * Returns the denying rule if a signal is denied on every node. If different rules deny it on different
+ * nodes, returns the rule that decides for nodes without a rule of their own.
  */
 export function deniedEverywhere(plan: Plan, question: Question): CompiledRule | undefined {
   let first: CompiledRule | undefined;

@@ -1,9 +1,10 @@
-// Limits the shapes that cost a BEAM far more than their size, before any code of the application can check them.
+// Limits the shapes that cost a BEAM far more than their size, before any code of the application can check
+// them.
 //
 // - Printing an integer takes time in the square of its length.
 // - `~p` indents each line by its depth, so its output grows with the square of a term's nesting.
-// - While a node decodes a map, it sorts or hashes the keys, and does not yield. A key that contains other terms is read
-//   again for each comparison, and for each key around it. JSON has no such keys.
+// - While a node decodes a map, it sorts or hashes the keys, and does not yield. A key that contains other
+//   terms is read again for each comparison, and for each key around it. JSON has no such keys.
 //
 // `bench/shapes.mjs` measures the worst terms that these limits allow.
 
@@ -25,7 +26,9 @@ export type TermLimit = keyof typeof TERM_LIMITS;
 
 /** A BEAM keeps up to this many keys in order, by an insertion sort. It hashes the keys of a larger map. */
 const MAX_SORTED_KEYS = 32;
-/** Two large maps are compared by hashing their keys again, which costs about as much as this many readings. */
+/**
+ * Two large maps are compared by hashing their keys again, which costs about as much as this many readings.
+ */
 const REHASH_READINGS = 8;
 /** The work on keys may amount to reading the whole message this many times. */
 const MAX_READINGS = 4;
@@ -41,7 +44,9 @@ interface EnclosingKeys {
 
 const NO_KEYS: EnclosingKeys = { count: 0, comparisons: 0 };
 
-/** Checks the parts of one message. Each method reads one term, and returns the first limit that it exceeds. */
+/**
+ * Checks the parts of one message. Each method reads one term, and returns the first limit that it exceeds.
+ */
 export class LimitReader {
   readonly #term: CanonicalTerm;
   /** How many more bytes of keys the node may have to read. */

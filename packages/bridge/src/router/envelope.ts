@@ -1,8 +1,8 @@
 // Reads the few terms at the start of a message that say whether it belongs to a call.
 //
-// A delivery reads its envelope at most once (`Delivery.envelope`). The result chooses a route's target, finds the
-// caller's monitor, and feeds metrics and tracing. It comes from the sender's own bytes, so the policy never relies on
-// it. The policy reads the copy that is sent (`policy/classify.ts`).
+// A delivery reads its envelope at most once (`Delivery.envelope`). The result chooses a route's target,
+// finds the caller's monitor, and feeds metrics and tracing. It comes from the sender's own bytes, so the
+// policy never relies on it. The policy reads the copy that is sent (`policy/classify.ts`).
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference, type Term, TermReader } from "@isthmus/etf";
@@ -13,7 +13,10 @@ import { unlessMalformed } from "./unless-malformed.ts";
 
 /** What a signal says about the call that it belongs to. */
 export interface Envelope {
-  /** `CALL`, `SYSTEM` or `CAST` for a request of `gen` or `erpc`, `REPLY` for an answer of `gen`, and otherwise `INFO`. */
+  /**
+   * `CALL`, `SYSTEM` or `CAST` for a request of `gen` or `erpc`, `REPLY` for an answer of `gen`, and
+   * otherwise `INFO`.
+   */
   readonly operation: number;
   /** For a request, the reference of the caller's monitor. */
   readonly request?: Reference | undefined;
@@ -47,13 +50,17 @@ export function readEnvelope(signal: Signal): Envelope {
   }
   if (kind !== SIGNAL.SEND) return PLAIN;
   const envelope = readTuple(signal, head, readElements) ?? PLAIN;
-  // An alias is the reference of the caller's monitor, except that `multi_call` uses one alias for many monitors.
+  // An alias is the reference of the caller's monitor, except that `multi_call` uses one alias for many
+  // monitors.
   return to instanceof Reference && envelope.operation !== OPERATION.REPLY
     ? { ...envelope, answer: to }
     : envelope;
 }
 
-/** Reads `{Tag, Answer}`, `{'$gen_cast', Request}`, `{Label, {Pid, Tag}, Request}` or `{io_request, Pid, Tag, Request}`. */
+/**
+ * Reads `{Tag, Answer}`, `{'$gen_cast', Request}`, `{Label, {Pid, Tag}, Request}` or
+ * `{io_request, Pid, Tag, Request}`.
+ */
 function readElements(reader: TermReader, size: number): Envelope | undefined {
   const start = nextByte(reader);
   if (size === 2 && start === TAG.LIST) {
@@ -90,7 +97,8 @@ function operationOf(label: Term): number {
 /** Reads the last reference of a call's tag, which is `Ref`, `[alias|Ref]` or `[[alias|Alias]|Ref]`. */
 function readTag(reader: TermReader): Reference | undefined {
   const { bytes, end } = reader;
-  // `[[alias|Alias]|Ref]` is encoded as two list headers, `alias`, `Alias` and `Ref`. So we skip one term for each header.
+  // `[[alias|Alias]|Ref]` is encoded as two list headers, `alias`, `Alias` and `Ref`. So we skip one term for
+  // each header.
   let lists = 0;
   while (
     lists < 2 &&
@@ -113,7 +121,10 @@ function nextByte({ bytes, offset }: TermReader): number | undefined {
   return bytes[offset];
 }
 
-/** Whether this byte starts a tuple, string, list, binary, fun or map. Reading a large one would throw, which is slow. */
+/**
+ * Whether this byte starts a tuple, string, list, binary, fun or map. Reading a large one would throw, which
+ * is slow.
+ */
 function isContainer(byte = 0): boolean {
   return (byte >= TAG.TUPLE && byte <= TAG.BINARY) || byte === TAG.FUN || byte === MAP;
 }

@@ -4,8 +4,8 @@ import { isIsthmusError } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
 
 /**
- * If the message is a tuple, calls `read` with a reader that is positioned after the tuple header. Returns undefined
- * for any other message.
+ * If the message is a tuple, calls `read` with a reader that is positioned after the tuple header. Returns
+ * undefined for any other message.
  */
 export function readTuple<T>(
   { bytes, bodyStart, bodyEnd, atomRefs }: Signal,

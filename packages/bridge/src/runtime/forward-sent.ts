@@ -4,12 +4,16 @@ import type { BridgedCluster } from "../router/cluster.ts";
 import { atMost } from "../router/flow/at-most.ts";
 import { stateOf } from "../router/state-of.ts";
 
-/** The wait ends when nothing has been forwarded for this long, so that a frozen node does not use up the whole drain. */
+/**
+ * The wait ends when nothing has been forwarded for this long, so that a frozen node does not use up the
+ * whole drain.
+ */
 const IDLE_MS = 1000;
 
 /**
- * Resolves when the bridge has read and forwarded what its nodes have sent so far. A cast leaves no record, so without
- * this a bridge that stops would lose the casts that are still in the nodes' buffers or in its own queues.
+ * Resolves when the bridge has read and forwarded what its nodes have sent so far. A cast leaves no record,
+ * so without this a bridge that stops would lose the casts that are still in the nodes' buffers or in its own
+ * queues.
  * @param left how many milliseconds remain
  */
 export async function forwardSent(

@@ -1,7 +1,9 @@
-// Changes the few signals with which a remote shell would fail on a laptop, or would stop the production node.
+// Changes the few signals with which a remote shell would fail on a laptop, or would stop the production
+// node.
 //
-// A shell halts the node that it runs on when its input ends. No command line shows whether that can happen, because
-// scripts, pipes and terminals all play a part. The signals do show it, wherever the shell was started.
+// A shell halts the node that it runs on when its input ends. No command line shows whether that can happen,
+// because scripts, pipes and terminals all play a part. The signals do show it, wherever the shell was
+// started.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, encode, equals, Fun, Pid, Reference, type Term, TermReader, tuple } from "@isthmus/etf";
@@ -19,7 +21,10 @@ const EOF = atom("eof");
 const TERMINATED = tuple(atom("error"), atom("terminated"));
 const HALT = tuple(atom("on_eof"), atom("halt"));
 const STOP_EVALUATOR = tuple(atom("on_eof"), atom("stop_evaluator"));
-/** The function that starts IEx, and the position of its options, have changed with several releases of Elixir. */
+/**
+ * The function that starts IEx, and the position of its options, have changed with several releases of
+ * Elixir.
+ */
 const IEX_FUNCTION = /^(iex|Elixir\.IEx):/;
 /** A shell's requests have a few hundred bytes. Larger messages are not decoded at all. */
 const MAX_REQUEST_BYTES = 2048;
@@ -59,7 +64,9 @@ export class LaptopShells {
     return changed === undefined ? signal : withBody(signal, changed);
   }
 
-  /** The Erlang shell of OTP 25 always halts at `eof`. It only exits if it hears that its terminal has gone. */
+  /**
+   * The Erlang shell of OTP 25 always halts at `eof`. It only exits if it hears that its terminal has gone.
+   */
   #withoutEof(signal: Signal): Signal {
     const changed = readTuple(signal, reader, (_, size) => {
       if (size !== 3 || reader.atom() !== IO_REPLY) return undefined;
@@ -91,8 +98,9 @@ function isErlangPrompt(request: Term): boolean {
 }
 
 /**
- * At each prompt, IEx sets the terminal's `expand_fun` to a fun that has captured `node()` and calls that node when Tab is pressed.
- * The laptop cannot reach that name, so it is replaced with the name of the node's mirror.
+ * At each prompt, IEx sets the terminal's `expand_fun` to a fun that has captured `node()` and calls that
+ * node when Tab is pressed. The laptop cannot reach that name, so it is replaced with the name of the node's
+ * mirror.
  */
 function withLoopbackName(option: Term, real: Atom): Term {
   const [key, fun, more] = elementsOf(option);
@@ -104,7 +112,8 @@ function withLoopbackName(option: Term, real: Atom): Term {
 
 function withBody(signal: Signal, body: Term): Signal {
   const copy = signal.detach();
-  // The new body follows the old bytes, which may contain a trace token and options. Its version byte is skipped.
+  // The new body follows the old bytes, which may contain a trace token and options. Its version byte is
+  // skipped.
   const kept = copy.bytes.subarray(0, Math.max(copy.tokenEnd, copy.optionsEnd));
   copy.bytes = Buffer.concat([kept, encode(body)]);
   copy.bodyStart = kept.length + 1;

@@ -1,4 +1,5 @@
-// What the bridge on a laptop does for the tools there, beyond forwarding signals. The holder of `isthmus attach` uses it.
+// What the bridge on a laptop does for the tools there, beyond forwarding signals. The holder of
+// `isthmus attach` uses it.
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Atom, atom, type Term } from "@isthmus/etf";

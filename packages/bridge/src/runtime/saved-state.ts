@@ -10,8 +10,8 @@ export const FORMAT = "isthmus state 1";
 export type SavedNode = readonly [number, string, string, number, ...number[]];
 
 /**
- * The saved state of each cluster. `next` is an index that has never been assigned, and `nodes` holds the entries of
- * the creation map.
+ * The saved state of each cluster. `next` is an index that has never been assigned, and `nodes` holds the
+ * entries of the creation map.
  */
 export type SavedClusters = Readonly<
   Record<string, { readonly next: number; readonly nodes: readonly SavedNode[] }>

@@ -17,14 +17,14 @@ import {
 } from "./saved-state.ts";
 
 /**
- * How many creation map indexes the file reserves in advance. After a crash, the next run starts beyond the reserved
- * indexes, so it never gives an old index to a different node.
+ * How many creation map indexes the file reserves in advance. After a crash, the next run starts beyond the
+ * reserved indexes, so it never gives an old index to a different node.
  */
 const RESERVED = 2 ** 20;
 /**
- * Each creation map entry has a `range` of the pid and port numbers that have crossed. More may have crossed after the
- * last save, so the ranges are widened on loading. Each pair here is a position in `range` and the amount to add.
- * References need no margin, because their words start at random values.
+ * Each creation map entry has a `range` of the pid and port numbers that have crossed. More may have crossed
+ * after the last save, so the ranges are widened on loading. Each pair here is a position in `range` and the
+ * amount to add. References need no margin, because their words start at random values.
  */
 const GROWTH = [
   [1, 2 ** 21],
@@ -33,12 +33,15 @@ const GROWTH = [
   [7, 2 ** 21],
 ] as const;
 const SAVE_MS = 10_000;
-/** How often the state is published for a standby bridge, and how many of each cluster's newest entries it includes. */
+/**
+ * How often the state is published for a standby bridge, and how many of each cluster's newest entries it
+ * includes.
+ */
 const PUBLISH_MS = 1_000;
 const MAX_PUBLISHED = 500;
 /**
- * The maximum size of the published state. Kubernetes and Consul refuse a larger record, and renewing the lease would
- * then fail too.
+ * The maximum size of the published state. Kubernetes and Consul refuse a larger record, and renewing the
+ * lease would then fail too.
  */
 const MAX_PUBLISHED_BYTES = 200_000;
 /** The number of entries that are processed before yielding to the event loop. */
@@ -47,9 +50,10 @@ const BATCH_SIZE = 512;
 const TEMPORARY_ERRORS = new Set(["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENOMEM", "EIO"]);
 
 /**
- * Stores the key that encrypts proxy pids, and the creation maps. Saving them in a file keeps proxy pids valid across a
- * restart. With `takeover`, the key is derived from a shared secret, and the maps come from the last active bridge.
- * Without a file or `takeover`, each start creates a new key and empty maps, and older proxy pids stop working.
+ * Stores the key that encrypts proxy pids, and the creation maps. Saving them in a file keeps proxy pids
+ * valid across a restart. With `takeover`, the key is derived from a shared secret, and the maps come from
+ * the last active bridge. Without a file or `takeover`, each start creates a new key and empty maps, and
+ * older proxy pids stop working.
  */
 export class StateFile {
   /** Where the state is saved, or undefined if it is not saved. */
@@ -84,8 +88,8 @@ export class StateFile {
   map(cluster: string, self: Atom, limit: number): CreationMap<ClusterNames> {
     // Each cluster gets its own key, so that a proxy works only in the cluster that received it.
     const key = createHmac("sha512", this.#key).update(cluster).digest().subarray(0, KEY_BYTES);
-    // A takeover starts at a random index. The lease service may have been restored from a backup, so continuing from
-    // the saved index could reuse indexes that are already in pids.
+    // A takeover starts at a random index. The lease service may have been restored from a backup, so
+    // continuing from the saved index could reuse indexes that are already in pids.
     const known = this.#takeover === undefined ? this.#saved[cluster]?.next : undefined;
     const lastIndex = known ?? randomInt(FIRST_INDEX, LAST_INDEX);
     const map = new CreationMap<ClusterNames>(self, key, lastIndex, limit);
@@ -136,8 +140,8 @@ export class StateFile {
       const { code = "" } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
       if (!TEMPORARY_ERRORS.has(code)) throw error;
       this.#report(error);
-      // The save failed, so the next run could read the same old file. Jump to a random index, so that the two runs do
-      // not assign the same indexes.
+      // The save failed, so the next run could read the same old file. Jump to a random index, so that the
+      // two runs do not assign the same indexes.
       for (const map of this.#maps.values()) map.lastIndex = randomInt(FIRST_INDEX, LAST_INDEX);
     }
     const again = (): void => {
@@ -181,8 +185,8 @@ export class StateFile {
     if (present === this.#written) return;
     const draft = `${path}.${process.pid}`;
     try {
-      // Remove any existing file with this name. If another user had created that file, they could read the key that we
-      // write to it.
+      // Remove any existing file with this name. If another user had created that file, they could read the
+      // key that we write to it.
       await rm(draft, { force: true });
       const file = await open(draft, "wx", 0o600);
       try {
@@ -200,8 +204,8 @@ export class StateFile {
   }
 
   /**
-   * Computes a fingerprint that changes whenever the state changes. A cheap summary is enough, because entries are only
-   * added, removed or used, and their ranges only grow.
+   * Computes a fingerprint that changes whenever the state changes. A cheap summary is enough, because
+   * entries are only added, removed or used, and their ranges only grow.
    */
   async #fingerprint(): Promise<string> {
     const extents: string[] = [];
@@ -248,8 +252,8 @@ export class StateFile {
   async #publish({ store }: TakeoverOptions): Promise<void> {
     const newest = new Map<string, RemoteNode<ClusterNames>[]>();
     for (const [id, map] of this.#maps) {
-      // Only the last entries are published, so put the connected nodes last. Otherwise a peer could push them out by
-      // mentioning many made-up nodes.
+      // Only the last entries are published, so put the connected nodes last. Otherwise a peer could push
+      // them out by mentioning many made-up nodes.
       const [connected, others]: [RemoteNode<ClusterNames>[], RemoteNode<ClusterNames>[]] = [[], []];
       for await (const batch of inBatches(map.inOrderOfUse()))
         for (const one of batch) (isConnected(one) ? connected : others).push(one);
@@ -269,7 +273,8 @@ export class StateFile {
   }
 
   /**
-   * Reads the state that the last active bridge published. Returns undefined unless the state was signed with our key.
+   * Reads the state that the last active bridge published. Returns undefined unless the state was signed with
+   * our key.
    */
   #published(state = ""): SavedClusters | undefined {
     const [signature = "", text = ""] = state.split(/ (.*)/s, 2);
@@ -288,8 +293,8 @@ function isConnected({ cluster, node, creation }: RemoteNode<ClusterNames>): boo
 }
 
 /**
- * Returns the index at which the next run may start. It is far enough ahead that this run cannot reach it before the
- * next save.
+ * Returns the index at which the next run may start. It is far enough ahead that this run cannot reach it
+ * before the next save.
  */
 function nextOf({ lastIndex }: CreationMap<ClusterNames>): number {
   return Math.min(LAST_INDEX, Math.ceil((lastIndex + RESERVED / 2) / RESERVED) * RESERVED);

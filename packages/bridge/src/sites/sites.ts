@@ -23,8 +23,8 @@ interface Linked {
   readonly trunk: TrunkLink;
   readonly options: unknown;
   /**
-   * The functions that open a connection, one for each address of the other site. The trunk rereads this array before
-   * each attempt to connect.
+   * The functions that open a connection, one for each address of the other site. The trunk rereads this
+   * array before each attempt to connect.
    */
   readonly open: OpenWire[];
 }
@@ -93,7 +93,10 @@ export class Sites {
     await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.close()));
   }
 
-  /** Makes up the metadata of a link that does not exist: our real flags, after a creation that is stable for each name. */
+  /**
+   * Makes up the metadata of a link that does not exist: our real flags, after a creation that is stable for
+   * each name.
+   */
   #decoy(site: string, link: string): Buffer {
     const [cluster] = this.#links.keys();
     const metadata = Buffer.from(cluster?.metadata ?? []);

@@ -12,15 +12,15 @@ export interface Receiver {
 const MAX_ANSWERERS = 65_536;
 
 /**
- * Tracks whether a server has handled other messages during a call. `tracer.ts` needs this to find a span's parent. All
- * messages are counted, sampled or not, and counting allocates no memory. After a hash collision two processes share a
- * count, so a server may look busier than it is, but never less busy.
+ * Tracks whether a server has handled other messages during a call. `tracer.ts` needs this to find a span's
+ * parent. All messages are counted, sampled or not, and counting allocates no memory. After a hash collision
+ * two processes share a count, so a server may look busier than it is, but never less busy.
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
   /**
-   * The processes that have answered a call recently. They are kept in two sets, so that the older set can be dropped
-   * all at once.
+   * The processes that have answered a call recently. They are kept in two sets, so that the older set can be
+   * dropped all at once.
    */
   #answerers = new Set<number>();
   #earlier = new Set<number>();
@@ -63,8 +63,8 @@ function keyOf(to: Atom | Pid): Atom | number {
 }
 
 /**
- * Hashes a pid to a small integer, which needs no allocation. Different nodes use the same ids, and nodes that started in
- * the same second often have the same creation too, so the node's name is mixed in.
+ * Hashes a pid to a small integer, which needs no allocation. Different nodes use the same ids, and nodes
+ * that started in the same second often have the same creation too, so the node's name is mixed in.
  */
 function numberOf({ node: { text }, id, serial, creation }: Pid): number {
   let hash = creation;

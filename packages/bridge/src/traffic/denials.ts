@@ -10,8 +10,8 @@ export interface DenialCount {
   /** The sending cluster. */
   readonly cluster: string;
   /**
-   * The exported name, as in `TrafficStatus`. Names that no route exports are all counted as `(other)`, because nodes
-   * can make up any number of names.
+   * The exported name, as in `TrafficStatus`. Names that no route exports are all counted as `(other)`,
+   * because nodes can make up any number of names.
    */
   readonly name: string;
   /** The reason, taken from a fixed set of labels. */
@@ -21,7 +21,10 @@ export interface DenialCount {
 
 /** How many different denials are remembered for each sending cluster. */
 const MAX_RECENT = 50;
-/** The sender chooses the names in a denial, which can make it 25 KB long. So their total length is limited too. */
+/**
+ * The sender chooses the names in a denial, which can make it 25 KB long. So their total length is limited
+ * too.
+ */
 const MAX_CHARACTERS = 75_000;
 
 /** Counts denied signals, and remembers the most recent denials. */
@@ -88,8 +91,8 @@ function hasRoom(recent: ReadonlyMap<string, unknown>, kind: string): boolean {
 }
 
 /**
- * Chooses the denial to evict, preferring the oldest denial of `node`. A node that makes up names then cannot push out
- * the denials of other nodes.
+ * Chooses the denial to evict, preferring the oldest denial of `node`. A node that makes up names then cannot
+ * push out the denials of other nodes.
  */
 function nextToEvict(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
   for (const [kind, { record }] of recent) if (record.node === node) return kind;

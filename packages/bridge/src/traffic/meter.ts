@@ -2,8 +2,8 @@ import { Taps } from "./tap.ts";
 import { Traffic, type TrafficStatus, UNNAMED, type UnnamedTraffic } from "./traffic.ts";
 
 /**
- * Keeps the traffic counters. Only routes and rules get their own counters. Other names do not, because nodes can make
- * up any number of names.
+ * Keeps the traffic counters. Only routes and rules get their own counters. Other names do not, because nodes
+ * can make up any number of names.
  */
 export class TrafficMeter {
   readonly taps = new Taps();

@@ -19,7 +19,10 @@ export type Outcome =
   | "exit"
   | "unanswered";
 
-/** A function may return its result with `throw`. Any other exception is a failure, like a server that crashes. */
+/**
+ * A function may return its result with `throw`. Any other exception is a failure, like a server that
+ * crashes.
+ */
 export function isAnswer(outcome: Outcome): boolean {
   return outcome === "ok" || outcome === "throw";
 }

@@ -1,8 +1,9 @@
 // Counts one function's failures of the last five minutes by their cause, and says how serious they are.
 //
-// A successful call does no work here. Instead, each failure notes how many calls had succeeded until then, which gives
-// the share of failures from that moment until now. So no fixed period has to suit every function: a busy function's
-// outage shows within a second, and a quiet function has five minutes to collect its five failures.
+// A successful call does no work here. Instead, each failure notes how many calls had succeeded until then,
+// which gives the share of failures from that moment until now. So no fixed period has to suit every
+// function: a busy function's outage shows within a second, and a quiet function has five minutes to collect
+// its five failures.
 
 import { groupBy } from "../plan/group-by.ts";
 import { type Occurrence, RECENT_MS, Tally } from "./tally.ts";
@@ -22,7 +23,10 @@ const SLICE_MS = 5000;
 const MAX_TALLIES = 30;
 /** `IsthmusCallsFail` has the same threshold. */
 export const FREQUENT_SHARE = 0.05;
-/** An outage ends early once four in five calls have succeeded for this long, if there were enough calls to tell. */
+/**
+ * An outage ends early once four in five calls have succeeded for this long, if there were enough calls to
+ * tell.
+ */
 const RECOVERY_MS = 15_000;
 const RECOVERY_CALLS = 20;
 /**
@@ -80,7 +84,9 @@ export class RecentFailures {
     this.#others = undefined;
   }
 
-  /** The main causes if, since some recent moment, at least five and at least half of the calls have failed. */
+  /**
+   * The main causes if, since some recent moment, at least five and at least half of the calls have failed.
+   */
   causesOfOutage(now: number): Tally[] {
     const successes = this.#successes();
     const counts = new Map<Tally, number>();
@@ -177,8 +183,8 @@ export class RecentFailures {
   }
 
   /**
-   * Moves the rarest cause of the most common kind to the others, so that made-up denials do not displace a failure.
-   * In a tie, a node that makes up names displaces its own.
+   * Moves the rarest cause of the most common kind to the others, so that made-up denials do not displace a
+   * failure. In a tie, a node that makes up names displaces its own.
    */
   #makeRoom(node: string | undefined): void {
     const weight = ({ count, last }: Tally): number => (last.node === node ? count - 0.5 : count);

@@ -6,7 +6,10 @@ const BURST = 20;
 const LISTED_BURST = BURST / 2;
 const INTERVAL_MS = 200;
 
-/** Limits how many failures of each route are reported on their nodes, so that a caller cannot flood those logs. */
+/**
+ * Limits how many failures of each route are reported on their nodes, so that a caller cannot flood those
+ * logs.
+ */
 export class ReportRate {
   readonly #clock: Clock;
   /** The time at which a route's reports so far would have ended if each had taken `INTERVAL_MS`. */

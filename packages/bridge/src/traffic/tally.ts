@@ -109,8 +109,9 @@ export class Tally {
 }
 
 /**
- * The names that were seen in the last five minutes, in the order of their first appearance. A name for which the
- * budget has no room is kept only until the next such name comes, so a list is never empty for lack of room.
+ * The names that were seen in the last five minutes, in the order of their first appearance. A name for which
+ * the budget has no room is kept only until the next such name comes, so a list is never empty for lack of
+ * room.
  */
 class RecentNames {
   readonly #budget: TextBudget;

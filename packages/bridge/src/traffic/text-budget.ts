@@ -1,5 +1,5 @@
-// A peer chooses the reasons and names that the bridge remembers, and one reason can be 25 KB long. So a limit on
-// their number does not bound the memory, and neither does a limit for each of a thousand functions.
+// A peer chooses the reasons and names that the bridge remembers, and one reason can be 25 KB long. So a
+// limit on their number does not bound the memory, and neither does a limit for each of a thousand functions.
 
 export interface TextLimits {
   /** The total length of the distinct texts. */
@@ -50,7 +50,10 @@ export class TextBudget {
     }
   }
 
-  /** Equal strings that were built separately each take memory, so a record must hold the copy that this returns. */
+  /**
+   * Equal strings that were built separately each take memory, so a record must hold the copy that this
+   * returns.
+   */
   copyOf(text: string): string {
     return this.#kept.get(text)?.text ?? text;
   }

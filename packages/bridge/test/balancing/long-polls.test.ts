@@ -17,7 +17,10 @@ async function answerAfter(service, ms) {
   for (let i = 0; i < 10; i++) await service.pass(ms / 10);
 }
 
-/** Lets the first function pile up on a node that has just returned. @returns that node's share of the other calls */
+/**
+ * Lets the first function pile up on a node that has just returned.
+ * @returns that node's share of the other calls
+ */
 async function shareBesideWave(service) {
   service.work.fill((i) => (i === POLL ? hangs() : service.takes(250)()));
   await service.clusters.node("billing1").close();

@@ -26,7 +26,8 @@ it.each([
   server.send(watcherThere, atom("first"));
   await watcher.receive();
 
-  // The DOWN uses the bridge's own connection, and waits until shop1 has read the last message from the mirror's.
+  // The DOWN uses the bridge's own connection, and waits until shop1 has read the last message from the
+  // mirror's.
   const fromMirror = shop1.connection(atom(MIRROR))!;
   fromMirror.pause();
   server.send(watcherThere, atom("last"));

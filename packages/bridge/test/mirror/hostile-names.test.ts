@@ -1,5 +1,5 @@
-// A node chooses its own name, and the bridge mirrors it under that name in another cluster. These tests cover names
-// that clash with nodes there.
+// A node chooses its own name, and the bridge mirrors it under that name in another cluster. These tests
+// cover names that clash with nodes there.
 import { HIDDEN_FULL } from "@isthmus/dist-handshake";
 import { atom, Pid } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";

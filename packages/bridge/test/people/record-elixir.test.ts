@@ -1,4 +1,5 @@
-// Each form of Elixir's syntax tree, as the record prints it. In test/attach/record.test.ts, a real Elixir parses such output.
+// Each form of Elixir's syntax tree, as the record prints it. In test/attach/record.test.ts, a real Elixir
+// parses such output.
 import { atom, type Term, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { elixirSource } from "../../src/people/record-elixir.ts";

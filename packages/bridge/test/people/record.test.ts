@@ -1,4 +1,5 @@
-// A person's session from end to end, with Node.js nodes at both ends, so that `npm test` covers the record. test/attach uses real shells.
+// A person's session from end to end, with Node.js nodes at both ends, so that `npm test` covers the record.
+// test/attach uses real shells.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Seeded configurations and questions, over a vocabulary that is small enough for entries to collide all the time. */
+/**
+ * Seeded configurations and questions, over a vocabulary that is small enough for entries to collide all the
+ * time.
+ */
 import type { AnyRouteOptions, GroupOptions, MirrorOptions, PolicyRule } from "../../src/index.ts";
 
 export const NODES = {
@@ -26,7 +29,10 @@ export interface Probe {
   target: string;
 }
 
-/** @param isReleased whether to use only what the first releases support, so no function routes and no priorities */
+/**
+ * @param isReleased whether to use only what the first releases support, so no function routes and no
+ * priorities
+ */
 export function generate(seed: number, mirrors: MirrorOptions[], isReleased = false) {
   let state = Math.imul(seed + 1, 0x9e3779b1);
   const random = () => {

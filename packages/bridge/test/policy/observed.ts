@@ -1,4 +1,7 @@
-/** A real bridge between three small clusters on loopback. It reports what actually arrives, and compares that with `explain`. */
+/**
+ * A real bridge between three small clusters on loopback. It reports what actually arrives, and compares that
+ * with `explain`.
+ */
 import type * as Core from "@isthmus/core";
 import type * as Etf from "@isthmus/etf";
 import type { explain } from "../../src/advice/index.ts";
@@ -43,8 +46,9 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     const handlers = { call: arrive, cast: () => void arrive() };
     for (const registered of EXPORTED) node.serve(registered, handlers);
     node.processes.expose(Object.fromEntries(FUNCTIONS.map((mfa) => [mfa, arrive])));
-    // Unlike OTP's `pg`, our scope keeps sending to the name `pg` on hidden nodes, including mirrors. `policy_mode: log` would forward
-    // that message, and the scopes would then exchange their members by pid, past the bridge's group export.
+    // Unlike OTP's `pg`, our scope keeps sending to the name `pg` on hidden nodes, including mirrors.
+    // `policy_mode: log` would forward that message, and the scopes would then exchange their members by pid,
+    // past the bridge's group export.
     scopes.set(name, release.startPg(node, { discoverIntervalMs: HOUR_MS }));
     members.set(name, node.serve(undefined, handlers));
   }

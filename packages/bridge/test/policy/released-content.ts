@@ -1,4 +1,5 @@
-// How release 0.9.0 judged the content of a request. It is slow and simple, and `content.ts` must agree with it.
+// How release 0.9.0 judged the content of a request. It is slow and simple, and `content.ts` must agree with
+// it.
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import type { Pattern } from "../../src/plan/pattern.ts";
 import {

@@ -43,7 +43,10 @@ const nested = (depth: number, wrap: (inner: Term) => Term): Term =>
   depth === 0 ? 1 : wrap(nested(depth - 1, wrap));
 const CASTS = grant(["cast"]);
 
-/** Judges a message. With `operation`, it is the arguments of a function call or an exit reason, and has no form unless one is given. */
+/**
+ * Judges a message. With `operation`, it is the arguments of a function call or an exit reason, and has no
+ * form unless one is given.
+ */
 function judge(text: string, grants: object[], signal: object = {}, terms = TERMS) {
   const body = written(text, terms);
   return judgeStrictly({

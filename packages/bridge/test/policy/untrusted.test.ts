@@ -1,4 +1,5 @@
-// The rule for an untrusted cluster. Each term that may enter is also tried with each of its atoms replaced by another.
+// The rule for an untrusted cluster. Each term that may enter is also tried with each of its atoms replaced
+// by another.
 import { atom, NativeRecord, type Term, TermMap, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";

@@ -1,5 +1,5 @@
-// Attacks that a node can attempt by sending crafted bytes. Each is paired with a similar legitimate use, which must
-// work.
+// Attacks that a node can attempt by sending crafted bytes. Each is paired with a similar legitimate use,
+// which must work.
 import type { PolicyRule } from "@isthmus/bridge";
 import type { RawPeer } from "@isthmus/bridge/testing";
 import { startPg } from "@isthmus/core";

@@ -1,5 +1,5 @@
-// A call with an improper list would crash outside its function, and fill the node's log. The boundary relies on the
-// copier to notice such lists, so this takes each way by which a body is copied.
+// A call with an improper list would crash outside its function, and fill the node's log. The boundary relies
+// on the copier to notice such lists, so this takes each way by which a body is copied.
 import { deflateSync } from "node:zlib";
 import { atom, encode, ImproperList, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";

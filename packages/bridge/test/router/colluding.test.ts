@@ -1,4 +1,5 @@
-// Peers in both clusters send random links, monitors, exits and spawn replies with the identifiers that they have received.
+// Peers in both clusters send random links, monitors, exits and spawn replies with the identifiers that they
+// have received.
 import type { RawPeer } from "@isthmus/bridge/testing";
 import { atom, encode, ImproperList, Pid, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";

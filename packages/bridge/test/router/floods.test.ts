@@ -6,7 +6,10 @@ import { ORDERS, startTwoClusters } from "./two-clusters.ts";
 
 const MIB = 2 ** 20;
 const toOrders = (peer: RawPeer) => tuple(6, peer.pid(5), atom(""), atom("orders"));
-/** The bridge decides by the clock whether a node is reading. On a busy machine, real time would make the receiver look frozen. */
+/**
+ * The bridge decides by the clock whether a node is reading. On a busy machine, real time would make the
+ * receiver look frozen.
+ */
 const slowClock = {
   now: () => systemClock.now() / 10,
   after: (ms, run, options) => systemClock.after(ms * 10, run, options),

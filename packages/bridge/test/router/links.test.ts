@@ -173,7 +173,9 @@ it("so does an unlink by the process that has not made the link", async () => {
   expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
 });
 
-/** Makes the bridge drop a message. While the exit signal for that waits, the sender unlinks and links again. */
+/**
+ * Makes the bridge drop a message. While the exit signal for that waits, the sender unlinks and links again.
+ */
 async function relinkAfterDrop(two: TwoClusters, near: Process, farHere: Pid): Promise<void> {
   await two.settled();
   const billing = two.clusters.bridge.router("billing");
@@ -231,7 +233,10 @@ describe("a link that is still queued when its node reconnects", () => {
 });
 
 describe("without a rule, a link cannot kill a process:", () => {
-  /** Applies `end` to a process that has linked to one in billing. @returns what the billing process received */
+  /**
+   * Applies `end` to a process that has linked to one in billing.
+   * @returns what the billing process received
+   */
   async function after(end: (node: HiddenNode, process: Process) => void) {
     await using two = await startTwoClusters();
     const { near, far, farHere } = await pair(two);

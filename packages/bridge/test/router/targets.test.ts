@@ -1,4 +1,5 @@
-// Tests which target and node get a call. These nodes run in memory, and test/e2e/routes.test.ts uses real ones.
+// Tests which target and node get a call. These nodes run in memory, and test/e2e/routes.test.ts uses real
+// ones.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AnyRouteOptions } from "@isthmus/bridge";

@@ -1,4 +1,5 @@
-// The promise: whatever reasons and names a peer makes up, the bridge keeps little of them, and shows every outage.
+// The promise: whatever reasons and names a peer makes up, the bridge keeps little of them, and shows every
+// outage.
 import { silentLogger } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";

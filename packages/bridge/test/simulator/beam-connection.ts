@@ -8,7 +8,9 @@ const reader = new TermReader();
 /** The start of a frame: version, distribution header, no cached atoms. */
 const HEADER = Buffer.from([131, 68, 0]);
 
-/** A model node's end of a connection. It writes its own frames, and fragments large messages as a BEAM does. */
+/**
+ * A model node's end of a connection. It writes its own frames, and fragments large messages as a BEAM does.
+ */
 export class BeamConnection {
   readonly peer: string;
   peerCreation: number | undefined;
@@ -17,7 +19,10 @@ export class BeamConnection {
   attempt: Socket | undefined;
   /** When the model node lost it. */
   closedAt: number | undefined;
-  /** Each entry holds the frames of one signal. Only the fragments of messages from different senders may be interleaved. */
+  /**
+   * Each entry holds the frames of one signal. Only the fragments of messages from different senders may be
+   * interleaved.
+   */
   #out: { sender: unknown; frames: Buffer[] }[] = [];
   #sequence = 0n;
 

@@ -1,4 +1,5 @@
-// What the manual says about the generated routes and rules. It shares no code with the bridge's policy, so that it can catch its faults.
+// What the manual says about the generated routes and rules. It shares no code with the bridge's policy, so
+// that it can catch its faults.
 import { Pid, Reference } from "@isthmus/etf";
 import type { History, Sent } from "./history.ts";
 import { clusterOf, isBridge, otherCluster, type Routing, type Topology } from "./topology.ts";
@@ -28,7 +29,10 @@ export function verdictOf(sent: Sent, history: History, topology: Topology): Ver
   return verdicts.size === 1 ? [...verdicts][0] : "maybe";
 }
 
-/** Whether a reload has taken a node out of the signal's route while signals were queued for it. Those are denied. */
+/**
+ * Whether a reload has taken a node out of the signal's route while signals were queued for it. Those are
+ * denied.
+ */
 function losesNode({ from, to }: Sent, routings: Routing[], history: History, topology: Topology): boolean {
   if (to.name === undefined || !isBridge(to.node.text)) return false;
   const lists = routings.map((routing) =>
@@ -48,7 +52,8 @@ function verdictUnder(routing: Routing, sent: Sent, { isTrusted, allowsExit }: T
   const hasRoute = to.name.text !== "stock" || routing.routes.some(({ name }) => name === "stock");
   const rule = ruleFor(routing, sent);
   if (rule?.action === "deny" || (isLarge && rule?.maxBytes !== undefined)) return "denied";
-  // With full trust, every name of a node can be reached as soon as its mirror has accepted the sender's connection.
+  // With full trust, every name of a node can be reached as soon as its mirror has accepted the sender's
+  // connection.
   if (isTrusted && sent.isRegistered && sent.connection.socket !== undefined) return "allowed";
   // Otherwise a mirror may not have started yet, and a route's rule covers only the route's nodes there.
   if (!isBridge(to.node.text)) return hasRoute || isTrusted || rule !== undefined ? "maybe" : "denied";

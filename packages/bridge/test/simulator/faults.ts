@@ -1,4 +1,5 @@
-// What can go wrong during a history. The seed picks a few kinds, because a history with all of them at once would excuse everything.
+// What can go wrong during a history. The seed picks a few kinds, because a history with all of them at once
+// would excuse everything.
 import { atom } from "@isthmus/etf";
 import { network } from "./network.ts";
 import { random } from "./random.ts";
@@ -11,7 +12,10 @@ type Fault = (world: World) => void;
 
 const anyNode = ({ beams }: World) => random.pick([...beams.values()].filter(({ isAlive }) => isAlive));
 
-/** One of a node's connections. In a pool it is all of them, because partial-world.ts covers the failure of single links. */
+/**
+ * One of a node's connections. In a pool it is all of them, because partial-world.ts covers the failure of
+ * single links.
+ */
 function someConnections({ topology }: World, node) {
   const open = [...(node?.connections.values() ?? [])].filter(({ socket }) => socket);
   return topology.size > 1 || open.length === 0 ? open : [random.pick(open)];

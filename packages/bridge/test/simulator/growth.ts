@@ -1,5 +1,6 @@
-// Runs one kind of configuration for a long simulated time, and measures how much the heap grows. Every ten minutes, one node
-// is replaced and a few calls cross. Anything that a timer, a call or a departed node leaves behind adds up.
+// Runs one kind of configuration for a long simulated time, and measures how much the heap grows. Every ten
+// minutes, one node is replaced and a few calls cross. Anything that a timer, a call or a departed node
+// leaves behind adds up.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -37,8 +38,8 @@ export function worldOf(kind: string): World {
 }
 
 /**
- * The bytes that each kind of object takes on the heap. The engine keeps compiling for days, so its code and its own
- * records of that code are left out.
+ * The bytes that each kind of object takes on the heap. The engine keeps compiling for days, so its code and
+ * its own records of that code are left out.
  */
 function sizesByKind(): Map<string, number> {
   const folder = mkdtempSync(join(tmpdir(), "growth-"));
@@ -78,7 +79,8 @@ async function replaceNode(world: World): Promise<void> {
 /** Says how much the heap has grown in `hours`, after as many rounds again to warm up, or six at most. */
 export async function measureGrowth(world: World, hours: number): Promise<string> {
   const { history, workers } = world;
-  // One small buffer keeps a whole slab of Node's pool alive. Newer releases use 64 KiB, and three of those would look like a leak.
+  // One small buffer keeps a whole slab of Node's pool alive. Newer releases use 64 KiB, and three of those
+  // would look like a leak.
   Buffer.poolSize = 8 * 1024;
   await world.start();
   const servers = workers.length;

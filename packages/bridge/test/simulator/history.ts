@@ -4,7 +4,10 @@ import type { BeamConnection } from "./beam-connection.ts";
 import { now } from "./time.ts";
 import type { Routing } from "./topology.ts";
 
-/** A process of the workload, as the checker knows it. Unlike the bridge, the checker always knows who is behind a pid. */
+/**
+ * A process of the workload, as the checker knows it. Unlike the bridge, the checker always knows who is
+ * behind a pid.
+ */
 export interface Actor {
   readonly label: string;
   readonly process;
@@ -27,7 +30,9 @@ export interface Sent {
   readonly connection: BeamConnection;
   readonly step: number;
   readonly at: number;
-  /** The receiver's monitors of the sender that had reached the sender's node. See {@link Relation.number}. */
+  /**
+   * The receiver's monitors of the sender that had reached the sender's node. See {@link Relation.number}.
+   */
   readonly watchedBy: readonly number[];
   /** Whether a link between the two processes had reached the sender's node. */
   readonly isLinked: boolean;
@@ -51,7 +56,10 @@ export interface Relation {
   request?: Sent;
   /** The first word of a monitor's reference, which the bridge does not change. */
   number?: number;
-  /** `answered`, `removed` by its owner, `exited` with the target's own reason, or the atom in its DOWN or exit signal. */
+  /**
+   * `answered`, `removed` by its owner, `exited` with the target's own reason, or the atom in its DOWN or
+   * exit signal.
+   */
   end?: { how: string; step: number; at: number };
 }
 
@@ -83,10 +91,15 @@ export class History {
   readonly violations: Violation[] = [];
   readonly trace: { at: number; text: () => string; about: readonly Actor[] }[] = [];
 
-  /** Set by `--trace`, which prints each line at once so that it lines up with the output of `ISTHMUS_TRACE`. */
+  /**
+   * Set by `--trace`, which prints each line at once so that it lines up with the output of `ISTHMUS_TRACE`.
+   */
   static print: ((line: string) => void) | undefined;
 
-  /** Adds a line to the trace. A line that is about nobody in particular appears in every failure's trace. @returns its step */
+  /**
+   * Adds a line to the trace. A line that is about nobody in particular appears in every failure's trace.
+   * @returns its step
+   */
   note(text: () => string, ...about: (Actor | undefined)[]): number {
     History.print?.(`${now.toFixed(1)} ${text()}`);
     return this.trace.push({ at: now, text, about });

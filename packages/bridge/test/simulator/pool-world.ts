@@ -1,7 +1,7 @@
-// One history of a pool. It begins like any other, with the same workload and faults. Then the bridges carry steady calls and
-// broadcasts while they are upgraded, scaled down, crash or freeze. An orderly stop may cost nothing. A crash or a freeze may cost what
-// was sent within the promised time. An operator may also stop a bridge before another one is ready. That may lose
-// traffic, but no broadcast may ever arrive twice.
+// One history of a pool. It begins like any other, with the same workload and faults. Then the bridges carry
+// steady calls and broadcasts while they are upgraded, scaled down, crash or freeze. An orderly stop may cost
+// nothing. A crash or a freeze may cost what was sent within the promised time. An operator may also stop a
+// bridge before another one is ready. That may lose traffic, but no broadcast may ever arrive twice.
 import { atom, tuple } from "@isthmus/etf";
 import type { Beam } from "./beam.ts";
 import { nodesOf } from "./expected.ts";
@@ -26,7 +26,9 @@ const HELD_FOR_MOVED_SERVER = /only at priority|cannot serve \S+ to \S+ on \S+, 
 export class PoolWorld extends World {
   /** The periods in which calls may fail and broadcasts may be lost. */
   readonly #excused: [from: number, to: number][] = [];
-  /** For each piece of the steady traffic, when it was sent and a function that says what went wrong with it. */
+  /**
+   * For each piece of the steady traffic, when it was sent and a function that says what went wrong with it.
+   */
   readonly #steady: { at: number; rule: string; by: Worker; problem(): string | undefined }[] = [];
   /** The callers on which the current stop may still hand the groups over. */
   #maySwap = new Set<Beam>();
@@ -84,7 +86,8 @@ export class PoolWorld extends World {
     this.history.fault(event === "freeze" ? event : "bridge", `${event}: ${replica.label}`);
     this.#maySwap = new Set(this.#callers());
     if (event === "crash") {
-      // A trunk waits for its other end to come back, so to the callers' site a crash at the far site looks like a freeze.
+      // A trunk waits for its other end to come back, so to the callers' site a crash at the far site looks
+      // like a freeze.
       const isFar = !replica.clusters.includes("shop");
       this.#excused.push([now - 200, now + (isFar ? 1500 : 250)]);
       await complete(replica.crash());
@@ -129,7 +132,10 @@ export class PoolWorld extends World {
     await this.#untilReady();
   }
 
-  /** A caller that has read the list earlier keeps using a bridge for a while after that bridge has begun to stop. */
+  /**
+   * A caller that has read the list earlier keeps using a bridge for a while after that bridge has begun to
+   * stop.
+   */
   #straggle({ index }: Replica): void {
     const beam = random.pick(this.#callers());
     const by = new Worker(this, beam.spawn(), { largeShare: 0, oversizedShare: 0 });
@@ -177,7 +183,10 @@ export class PoolWorld extends World {
     return [...this.beams.values()].filter(({ name }) => clusterOf(name) === "shop");
   }
 
-  /** The name that the steady calls go to. It is `orders`, unless that name has moved to a node outside its route. */
+  /**
+   * The name that the steady calls go to. It is `orders`, unless that name has moved to a node outside its
+   * route.
+   */
   #name(caller: Beam) {
     const { topology, beams } = this;
     const nodes = nodesOf(topology.routing, topology, caller.name, "orders");
@@ -196,7 +205,9 @@ export class PoolWorld extends World {
     for (const beam of this.#callers()) this.#work(beam);
   }
 
-  /** Every few milliseconds, a new process broadcasts and then makes a call through one of the listed bridges. */
+  /**
+   * Every few milliseconds, a new process broadcasts and then makes a call through one of the listed bridges.
+   */
   #work(beam: Beam): void {
     if (!this.#isWorking) return;
     after(25 + 40 * random.next(), () => this.#work(beam));
@@ -206,7 +217,8 @@ export class PoolWorld extends World {
     const { parts, members } = by.broadcast();
     const missed = () =>
       members.find((one) => !parts.some(({ arrivals }) => arrivals.some((it) => it.by === one)));
-    // A node removes the old bridge's members and adds the new ones in two steps, and one broadcast can fall between them.
+    // A node removes the old bridge's members and adds the new ones in two steps, and one broadcast can fall
+    // between them.
     const isInSwap = parts.length === 0 && this.#maySwap.delete(beam);
     if (!isInSwap)
       expect("no lost broadcast", () => missed() && `a broadcast did not reach ${missed().label}`);

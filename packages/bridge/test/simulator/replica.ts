@@ -64,7 +64,10 @@ export class Replica {
     return this.bridge.reload(this.#options);
   }
 
-  /** Stops the bridge without a word to anyone. Its connections are gone first, so that closing it sends nothing. */
+  /**
+   * Stops the bridge without a word to anyone. Its connections are gone first, so that closing it sends
+   * nothing.
+   */
   crash(): Promise<void> {
     this.disconnect();
     for (const name of this.#names) network.frozen.delete(name);

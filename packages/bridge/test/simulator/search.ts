@@ -1,4 +1,5 @@
-// Plays written scenarios, or searches all short ones for a violation. run.mjs bundles this file, and documents the arguments.
+// Plays written scenarios, or searches all short ones for a violation. run.mjs bundles this file, and
+// documents the arguments.
 import { parseArgs } from "node:util";
 import type { Violation } from "./history.ts";
 import { onCrash, print, setUp } from "./set-up.ts";
@@ -49,7 +50,8 @@ async function shrink({ setting, steps }: Scenario, rule: string): Promise<Scena
 }
 
 /**
- * Finds the scenario that has caused a violation on a shared bridge. That is usually the last one, but a leak is noticed only later.
+ * Finds the scenario that has caused a violation on a shared bridge. That is usually the last one, but a leak
+ * is noticed only later.
  * @returns the line to print
  */
 async function explain(played: readonly Scenario[], { rule, text }: Violation): Promise<string> {

@@ -2,8 +2,9 @@
 //
 //   sites, mirrors: server sends, waits at billing; caller monitors name, is refused at shop
 //
-// It may begin with a setting. Each step is an action, and may add the fate of the action's signal in the bridge. The caller is on
-// the shop's node. The server is the process behind the exported name `orders`, and the bystander is another process on its node.
+// It may begin with a setting. Each step is an action, and may add the fate of the action's signal in the
+// bridge. The caller is on the shop's node. The server is the process behind the exported name `orders`, and
+// the bystander is another process on its node.
 import { atom } from "@isthmus/etf";
 import type { Stage } from "./stage.ts";
 import { bridgeName, CLUSTERS } from "./topology.ts";
@@ -68,7 +69,10 @@ const RARE: Record<string, Action> = {
   "server's node restarts": { act: (stage) => stage.restart() },
 };
 
-/** The actions that only written scenarios use, because they take long, change the setting or add little to a search. */
+/**
+ * The actions that only written scenarios use, because they take long, change the setting or add little to a
+ * search.
+ */
 const SPECIAL: Record<string, Action> = {
   "server's node halts": { act: (stage) => stage.halt() },
   "server's node restarts unnoticed by mirrors": { act: (stage) => stage.restart("mirrors") },

@@ -1,5 +1,5 @@
-// A strict OTLP/HTTP collector for tests. It accepts only the messages of trace.proto, common.proto and resource.proto,
-// in protobuf's JSON encoding with OTLP's changes (ids in hex, enums as numbers).
+// A strict OTLP/HTTP collector for tests. It accepts only the messages of trace.proto, common.proto and
+// resource.proto, in protobuf's JSON encoding with OTLP's changes (ids in hex, enums as numbers).
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -14,8 +14,8 @@ const spanId = matches(/^(?!0+$)[\da-f]{16}$/i);
 const time = matches(/^\d{19}$/);
 
 /**
- * The schema of each message. A field name that ends in `!` is required. Fields that the bridge never sends are left
- * out, so that a misspelled field fails.
+ * The schema of each message. A field name that ends in `!` is required. Fields that the bridge never sends
+ * are left out, so that a misspelled field fails.
  */
 const MESSAGES = {
   Request: { "resourceSpans!": ["ResourceSpans"] },

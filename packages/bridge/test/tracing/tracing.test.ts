@@ -15,8 +15,8 @@ const ROUTES = [ROUTE, { ...ROUTE, name: "tokens" }];
 const label = (text = `00-${TRACE}-${SPAN}-01`) => tuple(atom("isthmus"), Buffer.from(text));
 
 /**
- * Makes a call with a token, which the server answers with a different token. @returns the tokens that the server and
- * the caller received
+ * Makes a call with a token, which the server answers with a different token. @returns the tokens that the
+ * server and the caller received
  */
 async function exchange(two: TwoClusters, sent: Term | undefined, answered?: Term, serial = 0) {
   const server = two.billing1.spawn({ name: "tokens" });

@@ -23,7 +23,9 @@ declare const SENT: unique symbol;
  */
 export type Sent<How extends "received" | "atom keys" | "mixed keys", Value> = Value & SentMark<How>;
 
-/** The arguments that are worth checking. An object may fit a spec only as it is sent, as with `stringKeys`. */
+/**
+ * The arguments that are worth checking. An object may fit a spec only as it is sent, as with `stringKeys`.
+ */
 export type Candidates<Wanted> =
   | Wanted
   | {
@@ -33,8 +35,8 @@ export type Candidates<Wanted> =
     };
 
 /**
- * The type of a call's `args`. The first member only guides the inference of `Given`. The second is an indexed
- * access, so that a generic wrapper can still pass on its own arguments.
+ * The type of a call's `args`. The first member only guides the inference of `Given`. The second is an
+ * indexed access, so that a generic wrapper can still pass on its own arguments.
  */
 export type CheckedArguments<Given, Wanted> =
   | ([Given] extends [never] ? Given | Hint[] : never)

@@ -24,15 +24,16 @@ export type OkOf<Reply> = 0 extends 1 & Reply // This condition is true only for
           : Reply;
 
 /**
- * Returns the value of a reply `{:ok, value}`. Throws for `:error` and for every tuple that starts with `:error`, such as
- * `{:error, reason}` or the `{:error, step, reason, changes}` of a failed `Ecto.Multi`. Any other reply is returned as it is,
- * including the list `[:ok, 1]`.
+ * Returns the value of a reply `{:ok, value}`. Throws for `:error` and for every tuple that starts with
+ * `:error`, such as `{:error, reason}` or the `{:error, step, reason, changes}` of a failed `Ecto.Multi`. Any
+ * other reply is returned as it is, including the list `[:ok, 1]`.
  *
- * The string `"error"` looks like `:error` in JavaScript. It is returned only if it has just arrived and no other request
- * has an unchecked `:error`. If a server can reply with that string, let it reply `{:ok, "error"}`.
+ * The string `"error"` looks like `:error` in JavaScript. It is returned only if it has just arrived and no
+ * other request has an unchecked `:error`. If a server can reply with that string, let it reply
+ * `{:ok, "error"}`.
  * @example `const order = ok(await orders.call("get", 42))`
- * @throws IsthmusError `ERROR_REPLY`. `context.reason` holds the reason. If the tuple has more than two elements,
- *   `context.reason` is an array of all elements after `:error`.
+ * @throws IsthmusError `ERROR_REPLY`. `context.reason` holds the reason. If the tuple has more than two
+ *   elements, `context.reason` is an array of all elements after `:error`.
  */
 export function ok<Reply>(reply: Reply): OkOf<Reply> {
   // Accept a promise too. Otherwise `await ok(orders.call(...))` would let every error through.
@@ -47,8 +48,8 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
 }
 
 /**
- * Returns the elements of a tuple that starts with an atom. For a bare atom it returns just that atom, and for any
- * other value an empty array.
+ * Returns the elements of a tuple that starts with an atom. For a bare atom it returns just that atom, and
+ * for any other value an empty array.
  */
 function elementsOf(reply: unknown): readonly unknown[] {
   if (reply === "error" || reply instanceof Atom) return [reply];
@@ -56,8 +57,8 @@ function elementsOf(reply: unknown): readonly unknown[] {
     return adoptTerm(reply.elements[0]) instanceof Atom ? reply.elements.map(adoptTerm) : [];
   if (!Array.isArray(reply)) return [];
   const origin = originOf(reply);
-  // This array has lost its Elixir type, for example by going through JSON. It may have been a tuple, so treat it as a
-  // tuple.
+  // This array has lost its Elixir type, for example by going through JSON. It may have been a tuple, so
+  // treat it as a tuple.
   if (origin === undefined) return reply.length > 1 ? reply : [];
   if (!(origin instanceof Tuple)) return [];
 

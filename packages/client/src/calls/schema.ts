@@ -3,7 +3,10 @@ import { promiseOf } from "@isthmus/wire";
 import { clientError } from "../errors.ts";
 import { likeAll } from "../values/memory.ts";
 
-/** A schema of valibot, zod, arktype or any other library with the Standard Schema interface (standardschema.dev). */
+/**
+ * A schema of valibot, zod, arktype or any other library with the Standard Schema interface
+ * (standardschema.dev).
+ */
 export interface Schema<Input = unknown, Output = Input> {
   readonly "~standard": {
     readonly version: 1;
@@ -28,8 +31,8 @@ export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output 
 /**
  * Validates a value against a schema. The result keeps the Elixir types of the original value.
  *
- * It returns a promise only if the schema is asynchronous. A request with a synchronous schema is therefore sent at
- * once, which keeps requests in order and leaves the application no time to change the arguments.
+ * It returns a promise only if the schema is asynchronous. A request with a synchronous schema is therefore
+ * sent at once, which keeps requests in order and leaves the application no time to change the arguments.
  * @param what how the error message refers to the value, such as "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */
@@ -61,8 +64,9 @@ function accept(result: Validated<unknown>, value: unknown, what: string, showsV
 }
 
 /**
- * Removes the rejected value from a schema library's error message, to keep user data out of logs. Valibot ends its
- * messages with `received "abc"`, and ArkType with `(was "abc")`. A custom message may contain the value anywhere.
+ * Removes the rejected value from a schema library's error message, to keep user data out of logs. Valibot
+ * ends its messages with `received "abc"`, and ArkType with `(was "abc")`. A custom message may contain the
+ * value anywhere.
  */
 function withoutValue(message: string, value: unknown): string {
   const type = `<${value === null ? "null" : Array.isArray(value) ? "array" : typeof value}>`;

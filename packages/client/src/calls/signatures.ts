@@ -1,7 +1,8 @@
 import type { Fits } from "./as-sent.ts";
 
 /**
- * The types of the nodes' functions, by module and function name. `isthmus types` generates an interface of this shape:
+ * The types of the nodes' functions, by module and function name. `isthmus types` generates an interface of
+ * this shape:
  *
  * ```ts
  * interface Shop {
@@ -14,15 +15,16 @@ import type { Fits } from "./as-sent.ts";
  * const shop = await connect<Shop>("shop1@10.0.0.5", { cookie });
  * ```
  *
- * Modules have the same names as in `Client.call`. A function with several arities or specs has a union type. An argument
- * that plain JavaScript cannot express has the type that a helper such as `atom()` or `tuple()` returns: `AtomOf<"asc">`,
- * `TupleOf<[number, string]>`, `KeywordOf<{ limit: number }>`, `StructOf<"Decimal">`.
+ * Modules have the same names as in `Client.call`. A function with several arities or specs has a union type.
+ * An argument that plain JavaScript cannot express has the type that a helper such as `atom()` or `tuple()`
+ * returns: `AtomOf<"asc">`, `TupleOf<[number, string]>`, `KeywordOf<{ limit: number }>`,
+ * `StructOf<"Decimal">`.
  */
 export type AnyModules = Readonly<Record<string, AnyFunctions>>;
 
 /**
- * The signatures of a module's functions or a server's messages, keyed by name. If you declare no types, every result
- * has the type `any`, like the result of `JSON.parse`.
+ * The signatures of a module's functions or a server's messages, keyed by name. If you declare no types,
+ * every result has the type `any`, like the result of `JSON.parse`.
  */
 // biome-ignore lint/suspicious/noExplicitAny: without types, results must be as usable as in JavaScript
 export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>;
@@ -30,7 +32,10 @@ export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>
 /** The string keys of an interface. */
 export type NamesOf<T> = keyof T & string;
 
-/** The argument types of a function signature. For a union of signatures, this is the union of their argument types. */
+/**
+ * The argument types of a function signature. For a union of signatures, this is the union of their argument
+ * types.
+ */
 export type ArgumentsOf<Signature> = Signature extends (...args: infer Arguments) => unknown
   ? Arguments
   : never;

@@ -1,6 +1,6 @@
-// How to use a bridge without the client protocol, for those of 0.5.0 and for clusters without `clients: true`. The client acts
-// like a node, and asks a server on the bridge what it would ask a BEAM. The bridge's `client-service.ts`
-// describes the requests.
+// How to use a bridge without the client protocol, for those of 0.5.0 and for clusters without
+// `clients: true`. The client acts like a node, and asks a server on the bridge what it would ask a BEAM. The
+// bridge's `client-service.ts` describes the requests.
 
 import type { CallOptions, HiddenNode } from "@isthmus/core";
 import { CLIENT_SERVICE } from "@isthmus/core/internal";

@@ -1,7 +1,7 @@
 /**
- * Matches scalars and copied objects with the terms that they came from. An object that `from-term.ts` creates
- * remembers its original term, but a scalar or a copy cannot, so these are matched by value. `to-term.ts` explains the
- * design.
+ * Matches scalars and copied objects with the terms that they came from. An object that `from-term.ts`
+ * creates remembers its original term, but a scalar or a copy cannot, so these are matched by value.
+ * `to-term.ts` explains the design.
  */
 import { isDate, isMap } from "node:util/types";
 import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
@@ -12,12 +12,14 @@ import { structForm } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** The maximum number of fields that are compared to find out which list element an object was copied from. */
+/**
+ * The maximum number of fields that are compared to find out which list element an object was copied from.
+ */
 const MAX_PARTS = 64;
 
 /**
- * Whether `value`, a scalar or a `Date`, is the unchanged JavaScript form of `term`. A value that has been through JSON
- * also counts as unchanged.
+ * Whether `value`, a scalar or a `Date`, is the unchanged JavaScript form of `term`. A value that has been
+ * through JSON also counts as unchanged.
  */
 export function isSame(term: Term, value: unknown, profile: Profile): boolean {
   if (typeof term !== "object") return term === value;
@@ -40,7 +42,10 @@ export function convertedValue(term: Term, profile: Profile): unknown {
     : scalarOf(term, profile);
 }
 
-/** Whether a value is a term object such as a pid, an atom or a `Buffer`. Such a value is sent without conversion. */
+/**
+ * Whether a value is a term object such as a pid, an atom or a `Buffer`. Such a value is sent without
+ * conversion.
+ */
 export function isTermObject(value: object): value is Term & object {
   return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
 }
@@ -51,8 +56,8 @@ function isOpaque(value: unknown): boolean {
 }
 
 /**
- * Whether a plain object was made by copying an atom, or by copying the term `here`. `structuredClone` and spreading
- * keep a term's fields but lose its class, so such a copy is no longer a term.
+ * Whether a plain object was made by copying an atom, or by copying the term `here`. `structuredClone` and
+ * spreading keep a term's fields but lose its class, so such a copy is no longer a term.
  */
 export function isBrokenCopy(value: object, here: Term | undefined): boolean {
   if (Object.hasOwn(value, "hashA") && Object.hasOwn(value, "hashB") && Object.hasOwn(value, "text"))
@@ -63,16 +68,16 @@ export function isBrokenCopy(value: object, here: Term | undefined): boolean {
 }
 
 /**
- * Finds out which of a list's old elements a copied element came from, so that the copy can take that element's types.
- * The index is no help, because code such as `lines.filter(isOpen).map((line) => ({ ...line }))` puts the copies at
- * different indexes. Instead, a copy is matched with the removed element that has the most field values in common with
- * it.
+ * Finds out which of a list's old elements a copied element came from, so that the copy can take that
+ * element's types. The index is no help, because code such as
+ * `lines.filter(isOpen).map((line) => ({ ...line }))` puts the copies at different indexes. Instead, a copy
+ * is matched with the removed element that has the most field values in common with it.
  */
 export class Removed {
   readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
   /**
-   * An index of the elements, by field name and then by the field's value. Only the first element with each value is
-   * kept.
+   * An index of the elements, by field name and then by the field's value. Only the first element with each
+   * value is kept.
    */
   readonly #having = new Map<string, Map<unknown, Term>>();
 

@@ -1,6 +1,6 @@
-// The atom `:error` and the binary "error" both arrive as the JavaScript string "error", which cannot carry its origin. So
-// `ok` cannot know which reply it was given, only which replies it could have been given. It throws unless all of those
-// were binaries.
+// The atom `:error` and the binary "error" both arrive as the JavaScript string "error", which cannot carry
+// its origin. So `ok` cannot know which reply it was given, only which replies it could have been given. It
+// throws unless all of those were binaries.
 
 import { nextTurn } from "@isthmus/wire/internal";
 import { errorReplies } from "./memory.ts";
@@ -27,7 +27,10 @@ export function isSurelyString(): boolean {
 
 let isResetDue = false;
 
-/** A string counts for one turn of the event loop, which is long enough for `ok(await ...)`. An atom counts until it is checked. */
+/**
+ * A string counts for one turn of the event loop, which is long enough for `ok(await ...)`. An atom counts
+ * until it is checked.
+ */
 function resetAfterTurn(): void {
   if (isResetDue) return;
   isResetDue = true;

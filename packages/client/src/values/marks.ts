@@ -1,9 +1,11 @@
 // Typed calls need to know how a value will be sent, for example as a tuple. So we add a mark to its type,
-// which exists only at compile time. To keep a mark from breaking the user's own types, we hide it in three ways:
+// which exists only at compile time. To keep a mark from breaking the user's own types, we hide it in three
+// ways:
 //
 // - It is a protected member, which stays out of `keyof`, `Required` and spreads.
 // - Its interface is merged with a namespace. Otherwise TypeScript would not assign it to a `Record`.
-// - It has no value unless we add `Probe`, so it stays out of `Object.values` and conflicts with no other mark.
+// - It has no value unless we add `Probe`, so it stays out of `Object.values` and conflicts with no other
+//   mark.
 
 declare const MADE: unique symbol;
 declare const SENT: unique symbol;
@@ -14,8 +16,8 @@ interface Probe {
 }
 
 /**
- * The two halves contradict each other unless `Owner` has the probe. A plain `never` would not do, because in an
- * optional member it counts as `undefined`, which does not fit `Record<string, string>`.
+ * The two halves contradict each other unless `Owner` has the probe. A plain `never` would not do, because in
+ * an optional member it counts as `undefined`, which does not fit `Record<string, string>`.
  */
 type IfProbed<Owner, Mark> = { readonly isProbed: true; readonly mark: Mark } & {
   readonly isProbed: Owner extends Probe ? true : false;
@@ -35,8 +37,8 @@ interface ProbedMade<Kind> extends MadeMember<Kind>, Probe {}
 export type MadeBy<Value> = Value & Probe extends ProbedMade<infer Kind> ? OrNone<Kind> : "none";
 
 /**
- * The mark of `stringKeys({})`, which is the same map whichever kind of keys a spec wants. It has no member, because
- * TypeScript would otherwise refuse it for a type whose keys are all optional.
+ * The mark of `stringKeys({})`, which is the same map whichever kind of keys a spec wants. It has no member,
+ * because TypeScript would otherwise refuse it for a type whose keys are all optional.
  */
 // biome-ignore lint/suspicious/noExplicitAny: only `any` lets every object be assigned to this type
 export type MadeEmpty = Record<PropertyKey, any>;

@@ -2,15 +2,15 @@ import { type Atom, atom } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
 
 /**
- * The maximum number of different atoms that we create from the application's data. A BEAM never frees an atom, and
- * crashes when it has about a million atoms.
+ * The maximum number of different atoms that we create from the application's data. A BEAM never frees an
+ * atom, and crashes when it has about a million atoms.
  */
 const MAX_NEW_ATOMS = 10_000;
 const made = new Set<string>();
 
 /**
- * Returns the atom for a property name, or for a string that replaces an atom. Throws once too many different atoms have
- * been created.
+ * Returns the atom for a property name, or for a string that replaces an atom. Throws once too many different
+ * atoms have been created.
  */
 export function newAtom(text: string): Atom {
   if (made.size >= MAX_NEW_ATOMS && !made.has(text)) {

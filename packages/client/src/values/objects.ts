@@ -6,10 +6,10 @@ import { isKeyword, type Siblings } from "./siblings.ts";
 import { structName } from "./structs.ts";
 
 /**
- * Infers the type of a value that was added to a map under a new key. If all other values have the same type, the new
- * value gets that type. The rule is stricter for a map with atom keys, whose fields may be unrelated. In such a map, a
- * string is refused if it would become an atom, and an object becomes a struct only if all its keys are fields of that
- * struct.
+ * Infers the type of a value that was added to a map under a new key. If all other values have the same type,
+ * the new value gets that type. The rule is stricter for a map with atom keys, whose fields may be unrelated.
+ * In such a map, a string is refused if it would become an atom, and an object becomes a struct only if all
+ * its keys are fields of that struct.
  */
 export function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
   if (isObject(value) && typeof value["__struct__"] === "string") return others;
@@ -26,8 +26,8 @@ export function newValueType(value: unknown, others: Siblings, isRecord: boolean
 }
 
 /**
- * Finds a property that was set on a keyword list or a `Map` by mistake, as in `map.count = 1`. The conversion would
- * silently drop such a property.
+ * Finds a property that was set on a keyword list or a `Map` by mistake, as in `map.count = 1`. The
+ * conversion would silently drop such a property.
  */
 export function misplacedProperty(value: object, here: Term | undefined): string | undefined {
   if (isMap(value)) return Object.keys(value)[0];
@@ -40,8 +40,8 @@ export function isObject(value: unknown): value is Plain {
 }
 
 /**
- * Returns the struct name in an object's `__struct__` property. Returns undefined if there is none, or if the original map
- * had `"__struct__"` as an ordinary string key.
+ * Returns the struct name in an object's `__struct__` property. Returns undefined if there is none, or if the
+ * original map had `"__struct__"` as an ordinary string key.
  */
 export function ownName(value: Plain, here: Term | undefined): string | undefined {
   const name = Object.hasOwn(value, "__struct__") ? value["__struct__"] : undefined;
@@ -53,8 +53,8 @@ export function ownName(value: Plain, here: Term | undefined): string | undefine
 }
 
 /**
- * Returns an object's entries, leaving out `undefined` values as JSON does. Sending such a value as `nil` could clear a
- * database column.
+ * Returns an object's entries, leaving out `undefined` values as JSON does. Sending such a value as `nil`
+ * could clear a database column.
  */
 export function definedEntries(value: object): [string, unknown][] {
   return Object.entries(value).filter(([, part]) => part !== undefined);
@@ -63,8 +63,8 @@ export function definedEntries(value: object): [string, unknown][] {
 export type Plain = Readonly<Record<string, unknown>>;
 
 /**
- * Whether a value is a plain object. This also works for objects from another JavaScript realm, such as Jest's sandbox,
- * which has its own `Object` class.
+ * Whether a value is a plain object. This also works for objects from another JavaScript realm, such as
+ * Jest's sandbox, which has its own `Object` class.
  */
 export function isPlainObject(value: object): value is Plain {
   const prototype = Object.getPrototypeOf(value);
@@ -72,9 +72,9 @@ export function isPlainObject(value: object): value is Plain {
 }
 
 /**
- * Whether a value takes its Elixir types from the term that it replaces or from its siblings. This is true if the value
- * has no origin (see `to-term.ts`). It is also true for a result of `struct()` that replaces, or is next to, a struct of
- * the same name, because `struct()` does not know the types of the fields.
+ * Whether a value takes its Elixir types from the term that it replaces or from its siblings. This is true if
+ * the value has no origin (see `to-term.ts`). It is also true for a result of `struct()` that replaces, or is
+ * next to, a struct of the same name, because `struct()` does not know the types of the fields.
  */
 export function takesTypes(
   origin: Term | undefined,

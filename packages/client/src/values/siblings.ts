@@ -52,10 +52,10 @@ function typeName(term: Term): string {
 export type Field = readonly [key: Term, here: Term | undefined, beside?: Siblings];
 
 /**
- * The terms that surround a newly added value, and from which its type is inferred. They are either the elements of a
- * list or map, or the values that one field has in all those elements. For example, an object that is pushed onto a
- * list of `%Line{}` structs becomes a `%Line{}`. It takes only types from the other lines, never field values. Results
- * are cached, so the terms are scanned only once.
+ * The terms that surround a newly added value, and from which its type is inferred. They are either the
+ * elements of a list or map, or the values that one field has in all those elements. For example, an object
+ * that is pushed onto a list of `%Line{}` structs becomes a `%Line{}`. It takes only types from the other
+ * lines, never field values. Results are cached, so the terms are scanned only once.
  */
 export class Siblings {
   readonly terms: readonly Term[];
@@ -66,8 +66,8 @@ export class Siblings {
   #fields: ReadonlyMap<string, Field> | undefined;
 
   /**
-   * @param terms the siblings. Entries that are `undefined` or equal to `none` are left out, because they imply no
-   *   type.
+   * @param terms the siblings. Entries that are `undefined` or equal to `none` are left out, because they
+   *   imply no type.
    * @param none the atom that represents JavaScript's `null`, such as `nil`
    */
   constructor(terms: readonly (Term | undefined)[], none: Atom) {
@@ -81,7 +81,10 @@ export class Siblings {
     return this.#types;
   }
 
-  /** Keeps only the terms whose type suits the given kind of JavaScript value. A string suits an atom, for example. */
+  /**
+   * Keeps only the terms whose type suits the given kind of JavaScript value. A string suits an atom, for
+   * example.
+   */
   written(written: JsKind): Siblings {
     return this.#part(written, (term) => (jsKindsOf(term).includes(written) ? [term] : []));
   }
@@ -97,8 +100,8 @@ export class Siblings {
   }
 
   /**
-   * Returns the element at `index` from every tuple in this group that has `size` elements. If some tuples start with
-   * `tag`, only those tuples are used.
+   * Returns the element at `index` from every tuple in this group that has `size` elements. If some tuples
+   * start with `tag`, only those tuples are used.
    */
   at(index: number, size: number, tag: unknown): Siblings {
     const alike = index > 0 ? this.#withTag(`${tag}`) : undefined;

@@ -1,25 +1,29 @@
 // How JavaScript values become terms
 //
-// Elixir has more types than JavaScript. An atom, a binary and a decimal all arrive as a string, and a tuple and a list both arrive
-// as an array. That makes replies easy to use, but a string alone no longer says what it should become on the way back.
+// Elixir has more types than JavaScript. An atom, a binary and a decimal all arrive as a string, and a tuple
+// and a list both arrive as an array. That makes replies easy to use, but a string alone no longer says what
+// it should become on the way back.
 //
-// So every object and array that `from-term.ts` creates remembers the term it was made from, called its origin (`memory.ts`). The
-// constructors in `make.ts` use the same mechanism: `tuple(1, 2)` is an array whose origin is a tuple of two unknown elements.
-// The conversion walks the value and its origin side by side, and takes each part's type from the first of these that applies:
+// So every object and array that `from-term.ts` creates remembers the term it was made from, called its
+// origin (`memory.ts`). The constructors in `make.ts` use the same mechanism: `tuple(1, 2)` is an array whose
+// origin is a tuple of two unknown elements. The conversion walks the value and its origin side by side, and
+// takes each part's type from the first of these that applies:
 //
 // 1. The part is a term already, such as `atom("open")` or a pid, or it has an origin of its own.
-// 2. The origin has a term at the same place, which the code calls `here`. An unchanged scalar is sent as that same
-//    term, so nothing is lost to rounding. A changed scalar takes that term's type. For example, "paid" in place of
-//    `:open` becomes `:paid`.
-// 3. The part was added to a list or map, and takes the type of the other elements, called `beside` (`siblings.ts`). If
-//    several of their types fit, the conversion fails instead of guessing.
+// 2. The origin has a term at the same place, which the code calls `here`. An unchanged scalar is sent as
+//    that same term, so nothing is lost to rounding. A changed scalar takes that term's type. For example,
+//    "paid" in place of `:open` becomes `:paid`.
+// 3. The part was added to a list or map, and takes the type of the other elements, called `beside`
+//    (`siblings.ts`). If several of their types fit, the conversion fails instead of guessing.
 // 4. By default, a string is a binary, an array is a list, and an object is a map with atom keys.
 //
-// Only types are taken from the origin, never values. The one exception is `like`, which fills in missing struct fields.
+// Only types are taken from the origin, never values. The one exception is `like`, which fills in missing
+// struct fields.
 //
-// Lists need extra care, because programs sort, filter and map them, and an index then no longer identifies an element. Objects
-// are recognized by their origin, scalars by their value, and copies by their similarity to the removed elements (`copies.ts`).
-// Structs that have a natural JavaScript form, such as dates, decimals and sets, are converted in `structs.ts`.
+// Lists need extra care, because programs sort, filter and map them, and an index then no longer identifies
+// an element. Objects are recognized by their origin, scalars by their value, and copies by their similarity
+// to the removed elements (`copies.ts`). Structs that have a natural JavaScript form, such as dates, decimals
+// and sets, are converted in `structs.ts`.
 //
 // Do not add more inference here. Every rule must be one that users can predict from the guide.
 
@@ -50,8 +54,8 @@ import { type JsKind, STRUCT, structForm, structName, structOf } from "./structs
 type Fields = ReadonlyMap<Term, Term>;
 
 /**
- * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, even if you have
- * changed it. Everything else follows the table of values in the guide.
+ * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, even if
+ * you have changed it. Everything else follows the table of values in the guide.
  * @param here the term that `value` replaces
  * @throws IsthmusError `VALUE_INVALID`, `ATOM_LIMIT`
  */
@@ -69,7 +73,8 @@ export function toTerm(value: unknown, profile: ProfileName = "elixir", here?: T
   }
 }
 
-// With this hook, `encode` sends the result of `tuple(...)` as a tuple instead of a list. So do all functions of
+// With this hook, `encode` sends the result of `tuple(...)` as a tuple instead of a list. So do all functions
+// of
 // @isthmus/core, because they use `encode`.
 clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : toTerm(value));
 
@@ -77,7 +82,10 @@ clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : to
 class Conversion {
   readonly #profile: Profile;
   readonly #nothing: Siblings;
-  /** The keys and indexes that lead to the current part. Entries from `#depth` on are left over from earlier parts. */
+  /**
+   * The keys and indexes that lead to the current part. Entries from `#depth` on are left over from earlier
+   * parts.
+   */
   readonly #keys: (string | number)[] = [];
   #depth = 0;
 
@@ -126,12 +134,12 @@ class Conversion {
   }
 
   /**
-   * Returns the terms that determine a new value's type. That is the term being replaced if it fits, and otherwise the
-   * value's siblings.
+   * Returns the terms that determine a new value's type. That is the term being replaced if it fits, and
+   * otherwise the value's siblings.
    */
   #types(written: JsKind, here: Term | undefined, beside: Siblings | undefined): Siblings {
-    // A value that replaces a date or a decimal must keep that type. If the value cannot be converted, it is refused
-    // later.
+    // A value that replaces a date or a decimal must keep that type. If the value cannot be converted, it is
+    // refused later.
     if (here !== undefined && (structForm(here) !== undefined || jsKindsOf(here).includes(written)))
       return new Siblings([here], this.#profile.none);
     const fitting = beside?.written(written) ?? this.#nothing;
@@ -229,7 +237,8 @@ class Conversion {
         parts.map((part, index) => {
           if (own instanceof Tuple) return this.#part(index, part, own.elements[index], undefined, depth);
           const same = types.at(index, parts.length, parts[0]);
-          // The values in a keyword list are unrelated to each other, so it is not an error if their types differ.
+          // The values in a keyword list are unrelated to each other, so it is not an error if their types
+          // differ.
           return this.#part(
             index,
             part,
@@ -248,9 +257,9 @@ class Conversion {
   }
 
   /**
-   * Converts the elements of a list or set. An element that was there before keeps its original term, even if it has
-   * moved. An element that replaces a removed element takes that element's type. Any other new element takes the type
-   * that the old elements share.
+   * Converts the elements of a list or set. An element that was there before keeps its original term, even if
+   * it has moved. An element that replaces a removed element takes that element's type. Any other new element
+   * takes the type that the old elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;
@@ -291,7 +300,10 @@ class Conversion {
     return known;
   }
 
-  /** Converts a plain object to a map or a struct. An object that replaces a keyword list becomes a keyword list. */
+  /**
+   * Converts a plain object to a map or a struct. An object that replaces a keyword list becomes a keyword
+   * list.
+   */
   #plain(value: Plain, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
     const given = ownName(value, here);
     if (given !== undefined) {
@@ -325,8 +337,8 @@ class Conversion {
   }
 
   /**
-   * @param isHere true if `types` holds the struct that `value` came from or replaces, and false if `types` holds the
-   *   value's siblings
+   * @param isHere true if `types` holds the struct that `value` came from or replaces, and false if `types`
+   *   holds the value's siblings
    */
   #struct(value: Plain, types: Siblings, isHere: boolean, depth: number): Term {
     this.#depth = depth;
@@ -404,7 +416,9 @@ class Conversion {
     return Number.isSafeInteger(Number(name)) ? Number(name) : BigInt(name);
   }
 
-  /** Converts a `Map`. Its keys keep their JavaScript types, so a string key becomes a binary and not an atom. */
+  /**
+   * Converts a `Map`. Its keys keep their JavaScript types, so a string key becomes a binary and not an atom.
+   */
   #jsMap(value: ReadonlyMap<unknown, unknown>, here: Fields | undefined, depth: number): Term {
     const others = here && new Siblings([...here.values()], this.#profile.none);
     const old = new Set<unknown>(here?.keys());

@@ -1,9 +1,11 @@
 // The private channel between a program and the Elixir process that supervises it (`Isthmus.Worker.Channel`).
 //
-// It consists of two connections to one Unix socket, one for each direction. With a single connection, a write that fails
-// after a crash would make the BEAM discard our last frames unread, and it could not tell which requests had started.
+// It consists of two connections to one Unix socket, one for each direction. With a single connection, a
+// write that fails after a crash would make the BEAM discard our last frames unread, and it could not tell
+// which requests had started.
 //
-// We receive `<<Size:32, Id:48, Term>>`, so that a term that cannot be decoded still has its ID, and send `<<Size:32, Term>>`.
+// We receive `<<Size:32, Id:48, Term>>`, so that a term that cannot be decoded still has its ID, and send
+// `<<Size:32, Term>>`.
 
 import { connect, type Socket } from "node:net";
 import { encode, type Term } from "@isthmus/etf";

@@ -27,13 +27,19 @@ export class HandlerFailure {
       typeof code === "string" ? bounded(code) : Number.isSafeInteger(code) ? (code as number) : NIL;
   }
 
-  /** The reason for a caller that can make an `Isthmus.Worker.Error` of it. The caller logs it if we could not. */
+  /**
+   * The reason for a caller that can make an `Isthmus.Worker.Error` of it. The caller logs it if we could
+   * not.
+   */
   withDetails(isLogged: boolean): Term {
     return tuple(DETAILS, this.reason, this.#name, this.#code, this.text, atom(String(isLogged)));
   }
 }
 
-/** The stacks of an error and its causes. Other properties are left out, because they often hold a request with its secrets. */
+/**
+ * The stacks of an error and its causes. Other properties are left out, because they often hold a request
+ * with its secrets.
+ */
 function traceOf(error: unknown, depth = 0): string {
   const { stack, cause } = Object(error) as Partial<Error>;
   if (typeof stack !== "string") return inspect(error);

@@ -1,8 +1,9 @@
 // Sends the values of a handler's iterator to an Elixir `Stream`.
 //
-// A stream is one GenServer call, `{'$stream', Alias, Window, Request}`, which stays open until the last value. So it
-// is queued, aborted and drained like any other call. Each value is sent to `Alias` as `{Alias, Value}`. We may send
-// `Window` values at first, and the reader allows more with the message `{'$more', Alias, Count}`.
+// A stream is one GenServer call, `{'$stream', Alias, Window, Request}`, which stays open until the last
+// value. So it is queued, aborted and drained like any other call. Each value is sent to `Alias` as
+// `{Alias, Value}`. We may send `Window` values at first, and the reader allows more with the message
+// `{'$more', Alias, Count}`.
 
 import { isMap, isSet } from "node:util/types";
 import { atom, Reference, type Term, Tuple } from "@isthmus/etf";

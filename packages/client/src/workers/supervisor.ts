@@ -1,8 +1,9 @@
 // What a program tells the Elixir process that has started it (`Isthmus.Worker.Program`).
 //
-// The supervisor logs our errors, and replaces a program that hangs. It pings us several times a second, and we answer
-// `{pong, StuckMs, Waiting}`. It must not replace us while somebody waits for a request that we have started. A blocked
-// program cannot be asked about that, so we announce each request before its handler runs.
+// The supervisor logs our errors, and replaces a program that hangs. It pings us several times a second, and
+// we answer `{pong, StuckMs, Waiting}`. It must not replace us while somebody waits for a request that we
+// have started. A blocked program cannot be asked about that, so we announce each request before its handler
+// runs.
 
 import { type NodeResolver, type Process, staticResolver } from "@isthmus/core";
 import type { ServerQueue } from "@isthmus/core/internal";
@@ -14,14 +15,19 @@ const PONG = atom("pong");
 const CALLED = atom("called");
 const LOG = atom("log");
 
-/** Reads the path of a channel, and removes it from the environment, so that our own child processes do not connect. */
+/**
+ * Reads the path of a channel, and removes it from the environment, so that our own child processes do not
+ * connect.
+ */
 export function takeChannelPath(variable: string): string | undefined {
   const path = process.env[variable];
   delete process.env[variable];
   return path;
 }
 
-/** The option of `connect` that finds the supervisor's node without epmd, if that is the node to connect to. */
+/**
+ * The option of `connect` that finds the supervisor's node without epmd, if that is the node to connect to.
+ */
 export function supervisorResolver(names: readonly string[]): { resolver?: NodeResolver } {
   const { ISTHMUS_NODE: node, ISTHMUS_NODE_PORT: port } = process.env;
   if (node === undefined || !port || names.length !== 1 || names[0] !== node) return {};

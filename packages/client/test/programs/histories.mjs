@@ -1,4 +1,5 @@
-// The program behind test/beam/histories.exs. It notes each request in a journal before it does what the request says.
+// The program behind test/beam/histories.exs. It notes each request in a journal before it does what the
+// request says.
 import { appendFileSync, existsSync, rmSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { serve } from "@isthmus/client";

@@ -1,4 +1,5 @@
-// A subscriber in its own process, for a test that pauses it. It prints the number of each event, and each gap.
+// A subscriber in its own process, for a test that pauses it. It prints the number of each event, and each
+// gap.
 import { connect } from "@isthmus/client";
 
 const say = (...words) => process.stdout.write(`${words.join(" ")}\n`);

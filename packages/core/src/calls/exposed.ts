@@ -39,7 +39,8 @@ export class Exposed {
   /**
    * Exposes `functions` to other nodes.
    * @returns a function that removes these functions again
-   * @throws IsthmusError `OPTION_INVALID` if a key is not `module:function/arity`, or `NAME_TAKEN` if it is already exposed
+   * @throws IsthmusError `OPTION_INVALID` if a key is not `module:function/arity`, or `NAME_TAKEN` if it is
+   * already exposed
    */
   add(functions: Readonly<Record<string, ExposedFunction>>): () => void {
     const entries = Object.entries(functions).map(([key, run]) => [functionName(key), run] as const);

@@ -21,11 +21,11 @@ type ManagersContext = Pick<ProcessContext, "self" | "showValuesInErrors"> &
   Partial<Pick<ProcessContext, "connection">>;
 
 /**
- * Sends events and requests to `gen_event` managers on any node, and connects first if necessary. Events to one manager
- * arrive in order.
+ * Sends events and requests to `gen_event` managers on any node, and connects first if necessary. Events to
+ * one manager arrive in order.
  *
- * Requests reject with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in `context.reason`),
- * `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
+ * Requests reject with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in
+ * `context.reason`), `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
  */
 export class EventManagers {
   readonly #table: Pick<ProcessTable, "spawn" | "send" | "outbound">;
@@ -57,8 +57,8 @@ export class EventManagers {
   }
 
   /**
-   * `gen_event:call/4`: calls one handler. Resolves with its answer, with `{error, bad_module}` when there is no such
-   * handler, or with `{error, Reason}` when the handler failed and was removed.
+   * `gen_event:call/4`: calls one handler. Resolves with its answer, with `{error, bad_module}` when there is
+   * no such handler, or with `{error, Reason}` when the handler failed and was removed.
    */
   call(manager: ProcessAddress, handler: EventHandler, query: Term, options?: CallOptions): Promise<Term> {
     const name = handler instanceof Tuple ? handler : nameAtom(handler);
@@ -76,9 +76,9 @@ export class EventManagers {
   }
 
   /**
-   * Sends a request in the format of `gen_event`, `{Pid, {Pid, Ref}, Request}`. Each request is sent by a temporary
-   * process, so that a late answer is dropped. `Ref` is a plain reference rather than an alias, because that works with
-   * every OTP release.
+   * Sends a request in the format of `gen_event`, `{Pid, {Pid, Ref}, Request}`. Each request is sent by a
+   * temporary process, so that a late answer is dropped. `Ref` is a plain reference rather than an alias,
+   * because that works with every OTP release.
    */
   async #request(manager: ProcessAddress, request: Term, options: CallOptions = {}): Promise<Term> {
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;

@@ -28,8 +28,9 @@ export function isCast(message: Term): message is Tuple {
 }
 
 /**
- * Sends `{Tag, Reply}` to the caller. The reply goes to the alias in the tag, which lets the caller drop a late reply.
- * If there is no alias, or the caller's node does not support aliases, the reply goes to the caller's pid.
+ * Sends `{Tag, Reply}` to the caller. The reply goes to the alias in the tag, which lets the caller drop a
+ * late reply. If there is no alias, or the caller's node does not support aliases, the reply goes to the
+ * caller's pid.
  */
 export function reply(process: LocalProcess, outbound: Outbound, from: CallFrom, value: Term): void {
   const alias = tagAlias(from.tag);

@@ -6,7 +6,9 @@ import { flatText, prettyText } from "./pretty-print.ts";
 // An implementation of `io_lib:format/2` (see `io_lib_format.erl` in stdlib). We need it because a BEAM sends
 // the format and its arguments, rather than the finished text, to a group leader on another node.
 
-/** The maximum field width and precision. The format string comes from the peer, so both values need a limit. */
+/**
+ * The maximum field width and precision. The format string comes from the peer, so both values need a limit.
+ */
 const MAX_FIELD = 100_000;
 
 const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([\s\S]?)/gu;
@@ -66,8 +68,8 @@ interface Field {
 }
 
 /**
- * Converts the argument of the `K` modifier to a key order. We cannot run an Erlang ordering function, so we sort in
- * ascending order instead, as `k` does.
+ * Converts the argument of the `K` modifier to a key order. We cannot run an Erlang ordering function, so we
+ * sort in ascending order instead, as `k` does.
  */
 function orderOf(value: Term): number {
   return value === atom("reversed") ? -1 : Number(value !== atom("undefined"));
@@ -210,7 +212,10 @@ function real(value: Term): number {
   throw formatError("expected a float");
 }
 
-/** When OTP rounds a float, it starts from this many significant digits. Any further digits are printed as zeros. */
+/**
+ * When OTP rounds a float, it starts from this many significant digits. Any further digits are printed as
+ * zeros.
+ */
 const SIGNIFICANT = 21;
 
 function signOf(value: number): string {
@@ -223,8 +228,8 @@ function fixed(value: number, decimals: number): string {
     .split("e");
   const shift = Number(exponent) - (SIGNIFICANT - 1) + decimals;
   const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.max(0, -shift))];
-  // Append the zeros as a string instead of multiplying. The peer chooses the number of zeros, and a huge bigint would
-  // be slow to print.
+  // Append the zeros as a string instead of multiplying. The peer chooses the number of zeros, and a huge
+  // bigint would be slow to print.
   const text = `${(all + scale / 2n) / scale}${"0".repeat(Math.max(0, shift))}`.padStart(decimals + 1, "0");
   return `${signOf(value)}${text.slice(0, -decimals)}.${text.slice(-decimals)}`;
 }
@@ -235,8 +240,8 @@ function exponential(value: number, count: number): string {
 }
 
 /**
- * Formats `~g` with `count` significant digits. Values from 0.1 to 10000 use fixed notation if `count` is large enough
- * for that.
+ * Formats `~g` with `count` significant digits. Values from 0.1 to 10000 use fixed notation if `count` is
+ * large enough for that.
  */
 function general(value: number, count: number): string {
   const size = Math.abs(value);
@@ -251,14 +256,20 @@ function digits({ precision = 6 }: Field, least: number): number {
   return precision;
 }
 
-/** Formats `~c`. The precision is the number of times that the character is repeated. It defaults to the width. */
+/**
+ * Formats `~c`. The precision is the number of times that the character is repeated. It defaults to the
+ * width.
+ */
 function character(char: string, { width, precision, pad }: Field): string {
   const count = precision ?? Math.abs(width ?? 1);
   if (Math.abs(width ?? count) < count) throw formatError("a field's precision is larger than its width");
   return adjusted(char.repeat(count), width, pad);
 }
 
-/** Formats `~w`. Text that is longer than the precision is replaced with asterisks. The precision defaults to the width. */
+/**
+ * Formats `~w`. Text that is longer than the precision is replaced with asterisks. The precision defaults to
+ * the width.
+ */
 function written(text: string, { width, precision, pad }: Field): string {
   if (precision === undefined) return adjusted(text, width, pad);
   const most = Math.min(precision, Math.abs(width ?? precision));

@@ -79,7 +79,10 @@ function handleRequest(request: Term, sink: IoSink): Term {
   }
 }
 
-/** Handles `{put_chars, Encoding, Chars}`, `{put_chars, Encoding, M, F, A}`, and their older forms without an encoding. */
+/**
+ * Handles `{put_chars, Encoding, Chars}`, `{put_chars, Encoding, M, F, A}`, and their older forms without an
+ * encoding.
+ */
 function putChars(request: Tuple, parts: readonly Term[], sink: IoSink): Term {
   try {
     const encoded = parts.length === 2 || parts.length === 4;
@@ -107,7 +110,10 @@ function handleRequests(requests: Term | undefined, sink: IoSink): Term {
   return answer;
 }
 
-/** Evaluates `M:F(A...)` for the `io_lib` functions that the `io` module uses. Returns undefined for any other function. */
+/**
+ * Evaluates `M:F(A...)` for the `io_lib` functions that the `io` module uses. Returns undefined for any other
+ * function.
+ */
 function applyIoLib(module: Term, name: Term, args: Term | undefined): string | undefined {
   if (
     !(module instanceof Atom) ||

@@ -26,9 +26,9 @@ export function startNetKernel(runtime: Runtime): void {
 }
 
 /**
- * Starts `logger_proxy`. If a process on another node has our group leader, that node sends the process's log events to
- * this server instead of logging them. This server is also registered as `auth`, where another node reports why it
- * refused one of our requests.
+ * Starts `logger_proxy`. If a process on another node has our group leader, that node sends the process's log
+ * events to this server instead of logging them. This server is also registered as `auth`, where another node
+ * reports why it refused one of our requests.
  */
 export function startLoggerProxy(runtime: Runtime): void {
   const { logger } = runtime.context;

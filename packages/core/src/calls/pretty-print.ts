@@ -46,8 +46,9 @@ interface Parts {
 }
 
 /**
- * The indentation styles for a tuple that starts with an atom (its tag), in the order in which they are tried. With -1,
- * the other elements line up to the right of the tag. With 4, they are indented by four columns if the tag is long.
+ * The indentation styles for a tuple that starts with an atom (its tag), in the order in which they are
+ * tried. With -1, the other elements line up to the right of the tag. With 4, they are indented by four
+ * columns if the tag is long.
  */
 const TAG_INDENTS = [-1, 4];
 const PAIR_INDENT = 4;
@@ -75,8 +76,8 @@ export function prettyText(term: Term, options: PrintOptions, lineLength: number
   try {
     return layOut(print(term, options.depth, options), lineLength, column);
   } catch (error) {
-    // The term is nested so deeply that the stack overflowed. Print it on one line, because a layout would not help
-    // anyway.
+    // The term is nested so deeply that the stack overflowed. Print it on one line, because a layout would
+    // not help anyway.
     if (error instanceof RangeError) return inspectTerm(term, { compact: true, numeric: !options.strings });
     throw error;
   }
@@ -96,7 +97,10 @@ function layOut(printed: Printed, lineLength: number, column: number): string {
   return new Lines(lineLength, printed.length, 1, false).text(printed, start, start - 1, 0, 0);
 }
 
-/** Breaks a printed term into lines. Columns count from 1, and `indent` is the number of spaces before the next line. */
+/**
+ * Breaks a printed term into lines. Columns count from 1, and `indent` is the number of spaces before the
+ * next line.
+ */
 class Lines {
   readonly #length: number;
   /** The maximum number of characters in a line, not counting its indentation. */
@@ -173,7 +177,8 @@ class Lines {
 
   #item(item: Printed, column: number, indent: number, closing: number, used: number): [string, number] {
     if (isPlain(item) && this.#fits(item.length, column, closing, used)) return [item.flat, item.length];
-    // Return the length of a whole line as the element's width, so that the next element starts on a new line.
+    // Return the length of a whole line as the element's width, so that the next element starts on a new
+    // line.
     return [this.text(item, column, indent, closing, used), this.#length];
   }
 
@@ -260,8 +265,8 @@ function container(parts: Parts, open: string, close: string): Printed {
 }
 
 /**
- * @param depth the remaining depth, at least 1. Without a depth limit, it is negative and decreases by one for each
- *   level.
+ * @param depth the remaining depth, at least 1. Without a depth limit, it is negative and decreases by one
+ *   for each level.
  */
 function print(term: Term, depth: number, options: PrintOptions): Printed {
   if (depth < -MAX_LEVELS) throw new RangeError("The term is too deep.");
@@ -306,8 +311,8 @@ function floatText(value: number): string {
 }
 
 /**
- * Prints as many elements as the depth allows. As in OTP, each element reduces the depth that is left for the next
- * elements.
+ * Prints as many elements as the depth allows. As in OTP, each element reduces the depth that is left for the
+ * next elements.
  */
 function elements(
   terms: readonly Term[],

@@ -97,17 +97,17 @@ export class ProcessTable {
 
   /**
    * Delivers a signal to a local process, synchronously.
-   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal violates the
-   *   protocol, in which case the connection must be closed. If a term is valid but exceeds a limit, the error code
-   *   ends in `_LIMIT`.
+   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal
+   *   violates the protocol, in which case the connection must be closed. If a term is valid but exceeds a
+   *   limit, the error code ends in `_LIMIT`.
    */
   signal(connection: Connection, signal: Signal): void {
     this.#runtime.signal(connection, signal);
   }
 
   /**
-   * Handles an `error` that {@link ProcessTable.signal} threw. If the signal is valid but exceeds a limit, the signal
-   * is dropped and the sender's call fails.
+   * Handles an `error` that {@link ProcessTable.signal} threw. If the signal is valid but exceeds a limit,
+   * the signal is dropped and the sender's call fails.
    * @throws `error` if the connection must be closed
    * @internal
    */
@@ -116,8 +116,8 @@ export class ProcessTable {
   }
 
   /**
-   * Handles the disconnection of `node`. All links, monitors, calls and spawn requests that involve that node end with
-   * `noconnection`. Then the processes that monitor the node get `nodedown`.
+   * Handles the disconnection of `node`. All links, monitors, calls and spawn requests that involve that node
+   * end with `noconnection`. Then the processes that monitor the node get `nodedown`.
    */
   connectionLost(node: Atom, reason: IsthmusError): void {
     this.#runtime.connectionLost(node, reason);
@@ -129,8 +129,8 @@ export class ProcessTable {
   }
 
   /**
-   * Starts a process. With {@link SpawnOptions.onMessage}, it handles each message as it arrives. Otherwise it has a mailbox,
-   * which you read with {@link Process.receive}.
+   * Starts a process. With {@link SpawnOptions.onMessage}, it handles each message as it arrives. Otherwise
+   * it has a mailbox, which you read with {@link Process.receive}.
    * @throws IsthmusError `NODE_CLOSED`, `PROCESS_LIMIT`, `NAME_TAKEN`, `OPTION_INVALID`
    */
   spawn(options: SpawnOptions = {}): Process {
@@ -139,13 +139,14 @@ export class ProcessTable {
   }
 
   /**
-   * Spawns a process on another node, like `erlang:spawn_request/5`. `options.as` is its parent. If the function does not
-   * exist, the spawn still succeeds, and the new process exits with `undef`.
+   * Spawns a process on another node, like `erlang:spawn_request/5`. `options.as` is its parent. If the
+   * function does not exist, the spawn still succeeds, and the new process exits with `undef`.
    *
-   * Rejects with `SPAWN_REFUSED`, `CALL_TIMEOUT`, `NO_CONNECTION`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`,
-   * or the abort signal's reason. For `SPAWN_REFUSED`, `context.reason` is `badopt`, `system_limit`, or `notsup` if the node
-   * does not support spawn requests.
-   * @example `const { pid } = await table.spawnOn("b@host", "timer", "sleep", [1000], { monitor: true, as: process })`
+   * Rejects with `SPAWN_REFUSED`, `CALL_TIMEOUT`, `NO_CONNECTION`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of
+   * `@isthmus/etf`, or the abort signal's reason. For `SPAWN_REFUSED`, `context.reason` is `badopt`,
+   * `system_limit`, or `notsup` if the node does not support spawn requests.
+   * @example `const { pid } = await table.spawnOn("b@host", "timer", "sleep", [1000], { monitor: true, as:
+   * process })`
    */
   async spawnOn(
     node: string | Atom,
@@ -162,7 +163,8 @@ export class ProcessTable {
   }
 
   /**
-   * Registers a process under a name, so that others reach it as `{Name, Node}`. A process can have several names.
+   * Registers a process under a name, so that others reach it as `{Name, Node}`. A process can have several
+   * names.
    * @throws IsthmusError `NAME_TAKEN`, `PROCESS_DEAD`
    */
   register(name: string | Atom, process: Process): void {
@@ -184,17 +186,22 @@ export class ProcessTable {
     return this.#runtime.registry.registered();
   }
 
-  /** Sends a message from an internal process. @throws IsthmusError `NODE_CLOSED`, a code of `@isthmus/etf` */
+  /**
+   * Sends a message from an internal process.
+   * @throws IsthmusError `NODE_CLOSED`, a code of `@isthmus/etf`
+   */
   send(to: Address, message: Term): void {
     this.#defaultCaller().send(to, message);
   }
 
   /**
-   * Calls a gen_server, a gen_statem or a server started with {@link ProcessTable.serve}, like `gen_server:call`, and
-   * resolves with its reply. To call a name on another node, pass `{ name: "orders", node: "a@host" }`.
+   * Calls a gen_server, a gen_statem or a server started with {@link ProcessTable.serve}, like
+   * `gen_server:call`, and resolves with its reply. To call a name on another node, pass
+   * `{ name: "orders", node: "a@host" }`.
    *
-   * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in `context.reason`),
-   * `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
+   * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in
+   * `context.reason`), `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the
+   * abort signal's reason.
    */
   async call(to: ProcessAddress, request: Term, options: TableCallOptions = {}): Promise<Term> {
     try {
@@ -230,8 +237,8 @@ export class ProcessTable {
   }
 
   /**
-   * Allows other nodes to call functions of this program, with `erpc:call`, `rpc:call` or `spawn/4`. A call to any
-   * other function fails with `undef`.
+   * Allows other nodes to call functions of this program, with `erpc:call`, `rpc:call` or `spawn/4`. A call
+   * to any other function fails with `undef`.
    * @example `table.expose({ "math:add/2": (a, b) => Number(a) + Number(b) })`
    * @returns a function that removes these functions again
    * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN`
@@ -240,7 +247,10 @@ export class ProcessTable {
     return this.#exposed.add(functions);
   }
 
-  /** Like {@link ProcessTable.expose}, but the application can still expose its own function under `key`. @internal */
+  /**
+   * Like {@link ProcessTable.expose}, but the application can still expose its own function under `key`.
+   * @internal
+   */
   exposeStandIn(key: string, run: ExposedFunction): void {
     this.#exposed.standIns.set(key, run);
   }
@@ -250,7 +260,10 @@ export class ProcessTable {
     return this.#exposed.hasKey(key);
   }
 
-  /** Leaves all groups, and finishes the requests that have been accepted. See `HiddenNode.drain`. @internal */
+  /**
+   * Leaves all groups, and finishes the requests that have been accepted. See `HiddenNode.drain`.
+   * @internal
+   */
   drain(timeoutMs: number): Promise<void> {
     return drain(this.#runtime, this.#exposed, timeoutMs);
   }
@@ -275,8 +288,8 @@ export class ProcessTable {
   }
 
   /**
-   * Returns the internal process that makes calls by default. It ignores all messages, because it can receive only late
-   * replies.
+   * Returns the internal process that makes calls by default. It ignores all messages, because it can receive
+   * only late replies.
    */
   #defaultCaller(): LocalProcess {
     if (this.#caller?.alive !== true)

@@ -2,10 +2,15 @@ import { atom } from "@isthmus/etf";
 import type { Connection } from "../net/connection.ts";
 import type { RemoteCalls } from "./erpc.ts";
 
-/** The `erts` versions that first contain a bug fix, one for each major version. `[14, 2]` means version 14.2. */
+/**
+ * The `erts` versions that first contain a bug fix, one for each major version. `[14, 2]` means version 14.2.
+ */
 type Fix = readonly (readonly number[])[];
 
-/** The first versions that can safely receive a fragmented message for an inactive alias, OTP 25.3.2.8 and 26.2. */
+/**
+ * The first versions that can safely receive a fragmented message for an inactive alias, OTP 25.3.2.8 and
+ * 26.2.
+ */
 const ALIASES: Fix = [
   [13, 2, 2, 5],
   [14, 2],
@@ -14,9 +19,9 @@ const ALIASES: Fix = [
 export const PRIORITIES: Fix = [[17, 0, 6]];
 
 /**
- * Finds out whether a BEAM can safely receive fragmented messages for aliases (see `SignalWriter.fragmentsAliases` and
- * `SignalWriter.fragmentsPriorities`). The handshake does not reveal the peer's version, so we ask the peer the first
- * time that a large message is sent unfragmented.
+ * Finds out whether a BEAM can safely receive fragmented messages for aliases (see
+ * `SignalWriter.fragmentsAliases` and `SignalWriter.fragmentsPriorities`). The handshake does not reveal the
+ * peer's version, so we ask the peer the first time that a large message is sent unfragmented.
  */
 export function learnRelease(connection: Connection, calls: RemoteCalls): void {
   const { signals, peer } = connection;

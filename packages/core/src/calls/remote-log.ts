@@ -17,8 +17,8 @@ const LEVELS: Readonly<Record<string, keyof Logger>> = {
 };
 
 /**
- * Logs an event from another node's `logger`. A node forwards an event to us if the process that logged it has our
- * group leader. The event is `{log, Level, Format, Args, Meta}`, `{log, Level, Report, Meta}` or
+ * Logs an event from another node's `logger`. A node forwards an event to us if the process that logged it
+ * has our group leader. The event is `{log, Level, Format, Args, Meta}`, `{log, Level, Report, Meta}` or
  * `{log, Level, String, Meta}`.
  * @param node the node that sent the message
  * @returns false if the message is not a log event

@@ -16,8 +16,8 @@ export interface RemoteSpawnOptions extends CallOptions {
   /** Links the new process to the calling process, before the new process starts to run. @default false */
   readonly link?: boolean;
   /**
-   * Monitors the new process from its start. With `true`, the calling process gets a `'DOWN'` message when the new
-   * process exits. If you pass a function, it is called instead.
+   * Monitors the new process from its start. With `true`, the calling process gets a `'DOWN'` message when
+   * the new process exits. If you pass a function, it is called instead.
    * @default no monitor
    */
   readonly monitor?: true | ((down: Down) => void);
@@ -31,8 +31,9 @@ export interface RemoteProcess {
 }
 
 /**
- * Spawns `module:name(args)` on `node` on behalf of `process`, like `erlang:spawn_request/5`. The new process inherits the
- * group leader of `process`. If the reply arrives after a timeout, the new process keeps running, without a link or monitor.
+ * Spawns `module:name(args)` on `node` on behalf of `process`, like `erlang:spawn_request/5`. The new process
+ * inherits the group leader of `process`. If the reply arrives after a timeout, the new process keeps
+ * running, without a link or monitor.
  *
  * See `ProcessTable.spawnOn` for the errors.
  */

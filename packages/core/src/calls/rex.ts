@@ -25,11 +25,14 @@ interface RexRequest {
   readonly args: readonly Term[];
 }
 
-/** Starts `rex`, the server behind OTP's `rpc` module. It runs exposed functions for callers that do not use `erpc`. */
+/**
+ * Starts `rex`, the server behind OTP's `rpc` module. It runs exposed functions for callers that do not use
+ * `erpc`.
+ */
 export function startRex(runtime: Runtime, exposed: Exposed): void {
   const { context, outbound, registry } = runtime;
-  // As on a BEAM, the answer comes from a process of its own. A caller behind a bridge must not learn the pid of `rex`,
-  // which relays messages to any name.
+  // As on a BEAM, the answer comes from a process of its own. A caller behind a bridge must not learn the pid
+  // of `rex`, which relays messages to any name.
   const run = (job: RexRequest, answer: (sender: LocalProcess, value: Term) => void): void => {
     let worker: LocalProcess;
     try {
@@ -109,7 +112,10 @@ function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
     : undefined;
 }
 
-/** Builds the reply that `rpc` expects, which is `case catch apply(M, F, A) of {'EXIT', _} = E -> {badrpc, E}; R -> R end`. */
+/**
+ * Builds the reply that `rpc` expects, which is
+ * `case catch apply(M, F, A) of {'EXIT', _} = E -> {badrpc, E}; R -> R end`.
+ */
 function replyOf(outcome: Outcome): Term {
   switch (outcome.class) {
     case "return":

@@ -6,7 +6,9 @@ import type { Process } from "../process/process.ts";
 import type { WatchedCall } from "../process/relations.ts";
 
 const NOT_STARTED = atom("not_started");
-/** The reasons with which a server refuses a call. They tell the caller that it is safe to try another server. */
+/**
+ * The reasons with which a server refuses a call. They tell the caller that it is safe to try another server.
+ */
 export const OVERLOADED = tuple(NOT_STARTED, atom("overloaded"));
 /** Like {@link OVERLOADED}, for a server that is shutting down. */
 export const STOPPING = tuple(NOT_STARTED, SHUTDOWN);
@@ -17,8 +19,8 @@ export interface CallContext {
   /** The server's process. Call `process.exit(reason)` to stop the server. */
   readonly process: Process;
   /**
-   * Aborted with `CALL_ABANDONED` when nobody waits for the reply any more, because the caller has exited, disconnected
-   * or timed out, or because the server has stopped.
+   * Aborted with `CALL_ABANDONED` when nobody waits for the reply any more, because the caller has exited,
+   * disconnected or timed out, or because the server has stopped.
    */
   readonly signal: AbortSignal;
 }

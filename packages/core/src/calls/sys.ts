@@ -60,7 +60,10 @@ export class SystemCalls {
     throw refused(this.#runtime.context, "get_status", answer);
   }
 
-  /** Suspends a process, like `sys:suspend/2`. The process then handles only system messages until it is resumed. */
+  /**
+   * Suspends a process, like `sys:suspend/2`. The process then handles only system messages until it is
+   * resumed.
+   */
   async suspend(of: ProcessAddress, options?: CallOptions): Promise<void> {
     await this.#expectOk(of, SUSPEND, options);
   }

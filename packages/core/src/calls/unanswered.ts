@@ -18,8 +18,8 @@ export function unanswered(runtime: Runtime, server: LocalProcess, message: Term
     return;
   }
   const { pid, ref } = call;
-  // If a `SignalRouter` has intercepted the caller's monitor, we have no record of that monitor and must send the DOWN
-  // ourselves.
+  // If a `SignalRouter` has intercepted the caller's monitor, we have no record of that monitor and must send
+  // the DOWN ourselves.
   if (runtime.registry.relations.watcher(pid.node, ref) !== undefined) server.endWatch(ref, pid, NOPROC);
   else {
     const [name = server.pid] = server.names;
@@ -39,7 +39,9 @@ function requestOf(message: Term): { readonly pid: Pid; readonly ref: Reference 
   return pid instanceof Pid && ref !== undefined ? { pid, ref } : undefined;
 }
 
-/** Extracts the monitor's reference from a tag, which is `Ref`, `[alias | Ref]` or `[[alias | Alias] | Ref]`. */
+/**
+ * Extracts the monitor's reference from a tag, which is `Ref`, `[alias | Ref]` or `[[alias | Alias] | Ref]`.
+ */
 function referenceIn(tag: Term | undefined): Reference | undefined {
   if (tag instanceof ImproperList) return referenceIn(tag.tail);
   return tag instanceof Reference ? tag : undefined;

@@ -4,22 +4,25 @@ import { coreError } from "../errors.ts";
 import { atomBytes } from "./fragments.ts";
 
 /**
- * The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). A connection has one cache for each
- * direction.
+ * The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). A connection has one
+ * cache for each direction.
  */
 const SLOTS = 2048;
 const NO_ATOMS: readonly Atom[] = [];
 /** Atom lists are reused only for headers with fewer atoms than this. */
 const SHORT = 16;
 
-/** Reads distribution headers and keeps the atom cache of incoming messages. Each connection has its own reader. */
+/**
+ * Reads distribution headers and keeps the atom cache of incoming messages. Each connection has its own
+ * reader.
+ */
 export class DistHeaderReader {
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #hold: (bytes: number) => void;
   #refs: readonly Atom[] = NO_ATOMS;
   /**
-   * The most recent atom list of each length. Signals of the same kind tend to have the same list, so we can often
-   * reuse it.
+   * The most recent atom list of each length. Signals of the same kind tend to have the same list, so we can
+   * often reuse it.
    */
   readonly #lists: (readonly Atom[])[] = new Array(SHORT).fill(NO_ATOMS);
 
@@ -29,8 +32,8 @@ export class DistHeaderReader {
   }
 
   /**
-   * The atoms of the current header. An atom cache reference in the message is an index into this list. The list is never
-   * modified, so callers may keep it.
+   * The atoms of the current header. An atom cache reference in the message is an index into this list. The
+   * list is never modified, so callers may keep it.
    */
   get atomRefs(): readonly Atom[] {
     return this.#refs;
@@ -84,7 +87,9 @@ export class DistHeaderReader {
   }
 }
 
-/** Returns the four flag bits of header entry `index`. Entries with an even index use the low half of a byte. */
+/**
+ * Returns the four flag bits of header entry `index`. Entries with an even index use the low half of a byte.
+ */
 function nibble(bytes: Buffer, flags: number, index: number): number {
   const byte = bytes[flags + (index >> 1)]!;
   return (index & 1) === 0 ? byte & 15 : byte >> 4;

@@ -1,13 +1,17 @@
 import type { Atom } from "@isthmus/etf";
 import { atomWire } from "@isthmus/etf/raw";
 
-/** The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). It must be a power of two. */
+/**
+ * The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). It must be a power of
+ * two.
+ */
 const SLOTS = 2048;
 /** A flag that marks an atom as new, which means that the peer's cache does not have it in that slot yet. */
 const NEW = SLOTS;
 
 /**
- * Writes distribution headers and keeps the atom cache of outgoing messages. Each connection has its own writer.
+ * Writes distribution headers and keeps the atom cache of outgoing messages. Each connection has its own
+ * writer.
  *
  * A message's terms are encoded first, and refer to atoms by their index in `AtomReferences`. The header is
  * built only when the message is sent, because the peer must learn about new atoms in the order of sending.
@@ -15,8 +19,8 @@ const NEW = SLOTS;
  */
 export class DistHeaderWriter {
   /**
-   * Our copy of the peer's cache. An atom's slot is derived from its `id`. If the current message already uses that
-   * slot for another atom, the atom goes into the next available slot.
+   * Our copy of the peer's cache. An atom's slot is derived from its `id`. If the current message already
+   * uses that slot for another atom, the atom goes into the next available slot.
    */
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
   /** For each slot, the number of the last message that used it. */
@@ -30,8 +34,8 @@ export class DistHeaderWriter {
   #long = false;
 
   /**
-   * Adds the first `count` atoms to the cache, and prepares the header that `write` will write. Unused entries of
-   * `atoms` may be undefined, but `atoms[count - 1]` must be defined.
+   * Adds the first `count` atoms to the cache, and prepares the header that `write` will write. Unused
+   * entries of `atoms` may be undefined, but `atoms[count - 1]` must be defined.
    * @returns the length of the header in bytes
    */
   enter(atoms: readonly (Atom | undefined)[], count: number): number {

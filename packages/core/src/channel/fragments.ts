@@ -1,5 +1,6 @@
-// Reassembles fragmented messages, and limits the memory that they use. `Fragments` enforces the limits of one
-// connection. `FragmentRoom` is a memory budget that several connections share. Options and fields call it `room`.
+// Reassembles fragmented messages, and limits the memory that they use. `Fragments` enforces the limits of
+// one connection. `FragmentRoom` is a memory budget that several connections share. Options and fields call
+// it `room`.
 
 import type { Atom } from "@isthmus/etf";
 import { OVERSIZED_HEAD_BYTES } from "@isthmus/wire";
@@ -21,8 +22,8 @@ export interface FragmentLimits {
 }
 
 /**
- * Asks the owner of an incomplete message or an atom cache to release its memory. The owner may close its connection to do
- * so, but only if `mayClose` is true.
+ * Asks the owner of an incomplete message or an atom cache to release its memory. The owner may close its
+ * connection to do so, but only if `mayClose` is true.
  * @returns false if no memory was released
  */
 type Refuse = (message: object, mayClose: boolean) => boolean;
@@ -38,9 +39,10 @@ interface Holder {
  * A memory budget that several connections share. It covers either their incomplete messages and large atom
  * caches, or the data waiting to be sent to slow peers.
  *
- * When the budget is exceeded, we find the IP address that uses the most memory. Of that address's messages, we refuse
- * the one that has waited longest for its next fragment. If no message can be refused, we close one of the address's
- * connections. Usage is tracked by address rather than by node name, because a peer can make up node names.
+ * When the budget is exceeded, we find the IP address that uses the most memory. Of that address's messages,
+ * we refuse the one that has waited longest for its next fragment. If no message can be refused, we close one
+ * of the address's connections. Usage is tracked by address rather than by node name, because a peer can make
+ * up node names.
  */
 export class FragmentRoom {
   /** The total budget in bytes. */
@@ -95,8 +97,8 @@ export class FragmentRoom {
   }
 
   /**
-   * Records that a complete message of `bytes` bytes is being processed over several turns of the event loop. Call this
-   * again with `-bytes` when processing is done.
+   * Records that a complete message of `bytes` bytes is being processed over several turns of the event loop.
+   * Call this again with `-bytes` when processing is done.
    */
   countBusy(bytes: number): void {
     this.#busy += bytes;
@@ -116,35 +118,35 @@ export const DEFAULT_FRAGMENT_LIMITS: FragmentLimits = {
 };
 
 /**
- * `MIN_CHARGE` is the minimum size that is counted for a fragment. `MESSAGE_CHARGE` is the fixed overhead of an
- * incomplete message. A BEAM sends fragments of 64 KiB, so these values matter only with abusive peers.
+ * `MIN_CHARGE` is the minimum size that is counted for a fragment. `MESSAGE_CHARGE` is the fixed overhead of
+ * an incomplete message. A BEAM sends fragments of 64 KiB, so these values matter only with abusive peers.
  */
 const MIN_CHARGE = 256;
 const MESSAGE_CHARGE = 4096;
 
 /**
- * An atom cache may use this much memory before it counts against the shared budget. This is enough for 2048 atoms of
- * 64 characters.
+ * An atom cache may use this much memory before it counts against the shared budget. This is enough for 2048
+ * atoms of 64 characters.
  */
 const FREE_ATOM_BYTES = 512 * 1024;
 
 /**
- * Estimates the memory that a peer's atom uses. Its text takes two bytes per character, and its entry in the atom table
- * takes as much again.
+ * Estimates the memory that a peer's atom uses. Its text takes two bytes per character, and its entry in the
+ * atom table takes as much again.
  */
 export function atomBytes(atom: Atom | undefined): number {
   return atom === undefined ? 0 : atom.text.length * 4;
 }
 
 /**
- * The factor by which a message's buffer grows, up to the announced size. While few messages are incomplete, buffers
- * grow fast to avoid copying. While many are incomplete, buffers grow slowly to save memory.
+ * The factor by which a message's buffer grows, up to the announced size. While few messages are incomplete,
+ * buffers grow fast to avoid copying. While many are incomplete, buffers grow slowly to save memory.
  */
 const GROWTH = { few: 64, many: 4 };
 const FEW = 16;
 /**
- * If a complete message fills less than this fraction of its buffer, it is moved to a smaller buffer. This saves memory
- * while the message waits for a slow receiver.
+ * If a complete message fills less than this fraction of its buffer, it is moved to a smaller buffer. This
+ * saves memory while the message waits for a slow receiver.
  */
 const MIN_USED = 0.75;
 const EMPTY = Buffer.alloc(0);
@@ -168,7 +170,10 @@ interface Sequence {
   /** The buffer for the message. Its first `size` bytes have arrived. */
   bytes: Buffer;
   size: number;
-  /** The expected size of the message, estimated as the number of fragments times the size of the first fragment. */
+  /**
+   * The expected size of the message, estimated as the number of fragments times the size of the first
+   * fragment.
+   */
   readonly announced: number;
   readonly atomRefs: readonly Atom[];
   /** The memory that `atomRefs` uses. The atoms stay in memory even if the message is skipped. */
@@ -193,7 +198,10 @@ export class Fragments {
   /** The incomplete messages, keyed by {@link keyOf}. */
   #open = new Map<string, Sequence>();
   #held = 0;
-  /** `#cached` is the atom cache's size in bytes. `#cachedInBudget` of those bytes count against the shared budget. */
+  /**
+   * `#cached` is the atom cache's size in bytes. `#cachedInBudget` of those bytes count against the shared
+   * budget.
+   */
   #cached = 0;
   #cachedInBudget = 0;
   /** The message whose next fragment is currently arriving in several chunks. */
@@ -202,12 +210,12 @@ export class Fragments {
   readonly #refuse: Refuse;
 
   /**
-   * @param maxMessageBytes the size above which a message is skipped, and only its first bytes are kept. Messages that exceed
-   *   `maxFragmentBytes` are skipped too.
-   * @param giveWay closes the connection. It is called when the connection uses too much of the {@link FragmentRoom} and
-   *   refusing messages does not free enough.
-   * @param address the address that the memory is charged to. By default, the connection is charged separately from all
-   *   others.
+   * @param maxMessageBytes the size above which a message is skipped, and only its first bytes are kept.
+   *   Messages that exceed `maxFragmentBytes` are skipped too.
+   * @param giveWay closes the connection. It is called when the connection uses too much of the
+   *   {@link FragmentRoom} and refusing messages does not free enough.
+   * @param address the address that the memory is charged to. By default, the connection is charged
+   *   separately from all others.
    */
   constructor(
     limits: Partial<FragmentLimits> = {},
@@ -228,7 +236,9 @@ export class Fragments {
     };
   }
 
-  /** Changes the size above which a message is skipped, and the limit for all incomplete messages together. */
+  /**
+   * Changes the size above which a message is skipped, and the limit for all incomplete messages together.
+   */
   limitMessages(maxBytes: number, maxFragmentBytes = maxBytes): void {
     this.#limits = { ...this.#limits, maxFragmentBytes };
     this.#maxMessageBytes = maxBytes;
@@ -339,8 +349,8 @@ export class Fragments {
     const charge = Math.max(size, MIN_CHARGE) + atoms;
     const { maxFragmentBytes } = this.#limits;
     const most = this.#maxMessageBytes;
-    // If this is the only incomplete message, ignore its overhead, so that a message of exactly `maxFragmentBytes`
-    // still fits.
+    // If this is the only incomplete message, ignore its overhead, so that a message of exactly
+    // `maxFragmentBytes` still fits.
     const held = this.#open.size === 1 && size >= MIN_CHARGE ? sequence.size + size : this.#held + charge;
     if (held <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
       this.#charge(sequence, charge);
@@ -351,8 +361,8 @@ export class Fragments {
   }
 
   /**
-   * Whether more than half of the counted memory is message data rather than overhead. If it is mostly overhead, the
-   * peer is sending many nearly empty fragments, so exceeding the limit closes the connection.
+   * Whether more than half of the counted memory is message data rather than overhead. If it is mostly
+   * overhead, the peer is sending many nearly empty fragments, so exceeding the limit closes the connection.
    */
   get #holdsData(): boolean {
     let bytes = 0;
@@ -360,7 +370,10 @@ export class Fragments {
     return bytes > this.#held / 2;
   }
 
-  /** Gives up on a message. We keep only its first bytes, which are enough to tell the sender that its call failed. */
+  /**
+   * Gives up on a message. We keep only its first bytes, which are enough to tell the sender that its call
+   * failed.
+   */
   #skip(sequence: Sequence): void {
     const head = Buffer.from(sequence.bytes.subarray(0, Math.min(sequence.size, OVERSIZED_HEAD_BYTES)));
     sequence.skipped = sequence.size - head.length;
@@ -379,8 +392,9 @@ export class Fragments {
 /**
  * Removes an entry from a map, and returns the map to use from now on.
  *
- * Instead of deleting the last entry, we return a new map. Deleting it would make V8 allocate a hash table that only a
- * full garbage collection can free. With large messages, that would cause a full collection for every 200 MB received.
+ * Instead of deleting the last entry, we return a new map. Deleting it would make V8 allocate a hash table
+ * that only a full garbage collection can free. With large messages, that would cause a full collection for
+ * every 200 MB received.
  */
 export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
   if (map.size === 1 && map.has(key)) return new Map();
@@ -389,14 +403,17 @@ export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
 }
 
 /**
- * Converts a sequence ID to a string that does not look like a number. V8 hashes numbers predictably, so a peer could
- * otherwise choose sequence IDs that all collide.
+ * Converts a sequence ID to a string that does not look like a number. V8 hashes numbers predictably, so a
+ * peer could otherwise choose sequence IDs that all collide.
  */
 function keyOf(id: bigint): string {
   return `#${id}`;
 }
 
-/** Returns the first `size` bytes of a buffer. If they fill too little of it, they are moved to a smaller buffer. */
+/**
+ * Returns the first `size` bytes of a buffer. If they fill too little of it, they are moved to a smaller
+ * buffer.
+ */
 function fitted(bytes: Buffer, size: number): Buffer {
   if (size > bytes.length * MIN_USED) return bytes.subarray(0, size);
   const copy = Buffer.allocUnsafeSlow(size);

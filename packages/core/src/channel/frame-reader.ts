@@ -13,12 +13,15 @@ const NEXT_FRAGMENT = 70;
 /** The size of a fragment's fixed fields: the version, tag, sequence ID and fragment number. */
 const FRAGMENT_START = 18;
 /**
- * The maximum size of one atom in a distribution header. An entry consists of the slot, the length, and up to 255
- * characters of UTF-8.
+ * The maximum size of one atom in a distribution header. An entry consists of the slot, the length, and up to
+ * 255 characters of UTF-8.
  */
 const HEADER_ATOM_BYTES = 1 + 2 + 255 * 4;
 
-/** Whether a connection with these flags uses distribution headers. If not, it uses the older pass-through framing. */
+/**
+ * Whether a connection with these flags uses distribution headers. If not, it uses the older pass-through
+ * framing.
+ */
 export function usesDistHeader(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS)) !== 0n;
 }
@@ -58,10 +61,11 @@ export class FrameReader {
   }
 
   /**
-   * Reads one frame, given without its length prefix. The caller must filter out ticks, which are empty frames.
+   * Reads one frame, given without its length prefix. The caller must filter out ticks, which are empty
+   * frames.
    * @returns the signal, which is valid until the next call, or undefined if more fragments must arrive first
-   * @throws IsthmusError `FRAME_MALFORMED`, `FRAGMENT_LIMIT`, `CONTROL_MALFORMED`, `CONTROL_NOT_OWN`, or a code of
-   *   `@isthmus/etf`
+   * @throws IsthmusError `FRAME_MALFORMED`, `FRAGMENT_LIMIT`, `CONTROL_MALFORMED`, `CONTROL_NOT_OWN`, or a
+   *   code of `@isthmus/etf`
    */
   read(bytes: Buffer, start: number, end: number): Signal | undefined {
     const header = this.#header;
@@ -87,8 +91,8 @@ export class FrameReader {
    * @throws IsthmusError with the same codes as `read`
    */
   readHead(head: Buffer, length: number): Signal {
-    // Only an unfragmented message may be oversized. A BEAM's fragments are 64 KiB, so an oversized fragment is a
-    // protocol error.
+    // Only an unfragmented message may be oversized. A BEAM's fragments are 64 KiB, so an oversized fragment
+    // is a protocol error.
     if (this.#header !== undefined && head[1] !== HEADER) throw malformed(head, 0);
     const signal = this.read(head, 0, head.length) as Signal;
     signal.missingBytes += length - head.length;
@@ -96,8 +100,9 @@ export class FrameReader {
   }
 
   /**
-   * Called with the first bytes `[start, end)` of an incomplete frame of `length` bytes. A fragment is copied straight
-   * into its message as it arrives, because buffering the whole frame first would cost an extra copy.
+   * Called with the first bytes `[start, end)` of an incomplete frame of `length` bytes. A fragment is copied
+   * straight into its message as it arrives, because buffering the whole frame first would cost an extra
+   * copy.
    * @returns true if the rest must be passed to {@link FrameReader.readStreamed}, or false if the whole frame
    *   must be passed to `read`
    */
@@ -116,7 +121,8 @@ export class FrameReader {
   }
 
   /**
-   * Reads the next bytes of a frame that `startStreamed` accepted. `left` is the number of bytes still to come.
+   * Reads the next bytes of a frame that `startStreamed` accepted. `left` is the number of bytes still to
+   * come.
    * @returns the signal if its message is now complete
    * @throws IsthmusError with the same codes as `read`
    */
@@ -125,8 +131,8 @@ export class FrameReader {
     if (message === undefined) return undefined;
     const signal = this.#signals.read(message.bytes, 0, message.bytes.length, false, message.atomRefs);
     signal.missingBytes += message.missingBytes;
-    // Check that the message has a buffer of its own. The first bytes of a skipped message may be in Node's shared
-    // buffer pool instead.
+    // Check that the message has a buffer of its own. The first bytes of a skipped message may be in Node's
+    // shared buffer pool instead.
     signal.isGathered = message.bytes.byteOffset === 0;
     return signal;
   }

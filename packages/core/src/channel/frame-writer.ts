@@ -7,8 +7,8 @@ import { SenderQueues } from "./sender-queues.ts";
 import { SIZES } from "./sizes.ts";
 
 /**
- * Writes the body of a signal, either by encoding a term or by rewriting encoded bytes. Callers reuse these objects to
- * avoid an allocation for each message.
+ * Writes the body of a signal, either by encoding a term or by rewriting encoded bytes. Callers reuse these
+ * objects to avoid an allocation for each message.
  */
 export interface BodySource {
   /** Writes exactly one term, without a version byte. If it throws, the partly written frame is discarded. */
@@ -20,8 +20,8 @@ export interface BodySource {
 /** The overhead in bytes that is counted for each queued frame. */
 const FRAME_CHARGE = 256;
 /**
- * A frame with borrowed binaries is written at once, together with the output before it, so no other signal can pass it.
- * Beyond this size, the binaries are copied instead.
+ * A frame with borrowed binaries is written at once, together with the output before it, so no other signal
+ * can pass it. Beyond this size, the binaries are copied instead.
  */
 const MAX_BORROWING_BYTES = 2 * 1024 * 1024;
 const VERSION = 131;
@@ -44,7 +44,8 @@ export type Sender = Pid | number | undefined;
 
 /**
  * Called after each frame.
- * @param borrows whether the frame refers to the application's own binaries, and must be taken before this call returns
+ * @param borrows whether the frame refers to the application's own binaries, and must be taken before this
+ * call returns
  */
 export type Written = (bytes: number, borrows: boolean) => void;
 
@@ -91,15 +92,15 @@ export class FrameWriter {
   #pendingBytes = 0;
   #mark = 0;
   /**
-   * How many bytes to reserve for the distribution header, by opcode. We reserve the size of the last header with that
-   * opcode, because the next header usually has the same size.
+   * How many bytes to reserve for the distribution header, by opcode. We reserve the size of the last header
+   * with that opcode, because the next header usually has the same size.
    */
   readonly #headerSizes = new Uint32Array(64).fill(1);
   #op = 0;
   #headerBytes = 1;
   /**
-   * Where the body starts in the current frame, or -1 if the frame has no body. A frame without a body is never
-   * fragmented.
+   * Where the body starts in the current frame, or -1 if the frame has no body. A frame without a body is
+   * never fragmented.
    */
   #bodyAt = -1;
   // The state of the current frame.
@@ -139,12 +140,18 @@ export class FrameWriter {
     return this.out.length + this.#readyBytes;
   }
 
-  /** Whether all unsent bytes are in the buffer of `out`. If so, {@link TermWriter.take} returns them in one piece. */
+  /**
+   * Whether all unsent bytes are in the buffer of `out`. If so, {@link TermWriter.take} returns them in one
+   * piece.
+   */
   get isPlain(): boolean {
     return this.#readyBytes === 0 && this.#queues.isEmpty && !this.out.attached;
   }
 
-  /** Moves all bytes that can be sent now to `parts`. Queued frames stay queued. @returns the number of bytes */
+  /**
+   * Moves all bytes that can be sent now to `parts`. Queued frames stay queued.
+   * @returns the number of bytes
+   */
   take(parts: Buffer[]): number {
     const bytes = this.#readyBytes + this.out.length;
     for (const part of this.#ready) parts.push(part);
@@ -240,8 +247,9 @@ export class FrameWriter {
   }
 
   /**
-   * Makes about one fragment's worth of queued data ready to send. This is either the next fragment of a large message,
-   * or several small frames that were waiting for such a message. Senders are served round-robin.
+   * Makes about one fragment's worth of queued data ready to send. This is either the next fragment of a
+   * large message, or several small frames that were waiting for such a message. Senders are served
+   * round-robin.
    */
   nextFragment(): void {
     let frame = this.#queues.next();
@@ -265,15 +273,18 @@ export class FrameWriter {
   }
 
   /**
-   * Whether the current frame may be fragmented. The frame must have a body, and its sender must be known or have
-   * exited. If the sender could be any live process, all later frames would have to wait anyway, so fragmenting would
-   * gain nothing.
+   * Whether the current frame may be fragmented. The frame must have a body, and its sender must be known or
+   * have exited. If the sender could be any live process, all later frames would have to wait anyway, so
+   * fragmenting would gain nothing.
    */
   get #isFragmented(): boolean {
     return this.#fragments && this.#bodyAt >= 0 && (this.#from !== undefined || this.#isLast);
   }
 
-  /** Queues the current frame if it is large or must wait for a queued frame. @returns whether it was queued */
+  /**
+   * Queues the current frame if it is large or must wait for a queued frame.
+   * @returns whether it was queued
+   */
   #enqueue(references: AtomReferences | undefined, isLarge: boolean): boolean {
     const from = this.#from;
     const node = from instanceof Pid ? from.creation : from;
@@ -329,8 +340,8 @@ export class FrameWriter {
   }
 
   /**
-   * Writes the distribution header into the space reserved before the terms. If the header's size differs from the
-   * reserved size, the terms are moved.
+   * Writes the distribution header into the space reserved before the terms. If the header's size differs
+   * from the reserved size, the terms are moved.
    */
   #fitHeader({ atoms, length }: AtomReferences): void {
     const out = this.out;
@@ -364,8 +375,8 @@ export class FrameWriter {
 }
 
 /**
- * The key of a process's send queue. It omits the node name, because a bridge may send one process's signals under two
- * node names.
+ * The key of a process's send queue. It omits the node name, because a bridge may send one process's signals
+ * under two node names.
  */
 function queueKeyOf({ id, serial, creation }: Pid): string {
   return `${id}.${serial}.${creation}`;

@@ -5,8 +5,9 @@ const { port1: closed } = new MessageChannel();
 closed.close();
 
 /**
- * Frees a buffer's memory immediately, which leaves all its views empty. If we left large buffers to the garbage
- * collector, V8 would run a full collection every few megabytes, which costs more than forwarding the data.
+ * Frees a buffer's memory immediately, which leaves all its views empty. If we left large buffers to the
+ * garbage collector, V8 would run a full collection every few megabytes, which costs more than forwarding the
+ * data.
  */
 export function free({ buffer }: Buffer): void {
   try {
@@ -16,8 +17,8 @@ export function free({ buffer }: Buffer): void {
   }
 }
 
-// Make glibc keep freed memory for reuse. By default it returns large blocks to the operating system, and the page
-// faults for new memory cost more than copying a message. glibc keeps up to twice the size of the largest block freed
-// so far, counting blocks of up to 32 MiB. Freeing a block of that size at startup therefore makes glibc keep up to 64
-// MiB.
+// Make glibc keep freed memory for reuse. By default it returns large blocks to the operating system, and the
+// page faults for new memory cost more than copying a message. glibc keeps up to twice the size of the
+// largest block freed so far, counting blocks of up to 32 MiB. Freeing a block of that size at startup
+// therefore makes glibc keep up to 64 MiB.
 free(Buffer.allocUnsafeSlow(32 * 1024 * 1024 - 64 * 1024));

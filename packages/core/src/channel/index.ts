@@ -1,6 +1,7 @@
 /**
- * Decodes and encodes the distribution protocol's control messages, without any I/O. Use this entry point to write a program
- * that routes signals, such as a bridge. To run an ordinary node, you need only `@isthmus/core`.
+ * Decodes and encodes the distribution protocol's control messages, without any I/O. Use this entry point to
+ * write a program that routes signals, such as a bridge. To run an ordinary node, you need only
+ * `@isthmus/core`.
  * @module @isthmus/core/channel
  */
 

@@ -40,12 +40,18 @@ export const SIGNAL = {
   /** A message to a pid, a registered name (an atom) or an alias (a reference). The body is the message. */
   SEND: 1,
   LINK: 2,
-  /** Removes a link. If the signal has an ID, it must be acknowledged. Nodes that are not BEAMs may omit the ID. */
+  /**
+   * Removes a link. If the signal has an ID, it must be acknowledged. Nodes that are not BEAMs may omit the
+   * ID.
+   */
   UNLINK: 3,
   UNLINK_ACK: 4,
   /** A linked process has exited. The body is the exit reason. */
   EXIT: 5,
-  /** An exit signal from `exit/2`, sent to a pid or (since OTP 28) to a name or an alias. The body is the exit reason. */
+  /**
+   * An exit signal from `exit/2`, sent to a pid or (since OTP 28) to a name or an alias. The body is the exit
+   * reason.
+   */
   EXIT2: 6,
   GROUP_LEADER: 7,
   /** A process starts to monitor a pid or a registered name, as with `monitor/2`. */

@@ -1,8 +1,9 @@
 import { without } from "./fragments.ts";
 
 /**
- * A queued signal. If the sender is known, `process` is a key made from its pid. Otherwise `process` is "any", which
- * means any process on `node`, or "exited", which means an unknown process that has exited and will send nothing more.
+ * A queued signal. If the sender is known, `process` is a key made from its pid. Otherwise `process` is
+ * "any", which means any process on `node`, or "exited", which means an unknown process that has exited and
+ * will send nothing more.
  */
 interface Waiting<T> {
   readonly item: T;
@@ -14,8 +15,8 @@ interface Waiting<T> {
 }
 
 /**
- * Signals that must be sent in order. A queue normally holds the signals of one process. A signal whose sender is
- * unknown ("any") starts a queue for its whole node, and that node's later signals join this queue.
+ * Signals that must be sent in order. A queue normally holds the signals of one process. A signal whose
+ * sender is unknown ("any") starts a queue for its whole node, and that node's later signals join this queue.
  */
 interface Queue<T> {
   first: Waiting<T>;
@@ -25,10 +26,10 @@ interface Queue<T> {
 /**
  * Holds waiting signals in one queue per sender, and serves the queues round-robin.
  *
- * OTP guarantees the order of signals between two processes, which we must preserve even if the sender is unknown. A
- * signal from "any" process is therefore sent after all earlier signals of its node, and later signals of that node
- * wait until it has been sent. A signal from an "exited" process is also sent after all earlier signals, but later
- * signals do not wait for it.
+ * OTP guarantees the order of signals between two processes, which we must preserve even if the sender is
+ * unknown. A signal from "any" process is therefore sent after all earlier signals of its node, and later
+ * signals of that node wait until it has been sent. A signal from an "exited" process is also sent after all
+ * earlier signals, but later signals do not wait for it.
  *
  * A signal moves to another queue at most once, so the work per signal does not grow with the number of large
  * messages.
@@ -40,8 +41,8 @@ export class SenderQueues<T> {
   #count = 0;
   readonly #isReady: (item: T) => boolean;
   /**
-   * `#turn` is the queue being served. It may send only signals whose number is below `#end`, because later signals
-   * must wait for another queue.
+   * `#turn` is the queue being served. It may send only signals whose number is below `#end`, because later
+   * signals must wait for another queue.
    */
   #turn: [string | number, Queue<T>] | undefined;
   #end = 0;
@@ -123,8 +124,8 @@ export class SenderQueues<T> {
         this.#turn = turn;
         return first.number < this.#end ? first.item : undefined;
       }
-      // This signal was in the node's queue only to wait for a signal from an unknown sender, which has now been sent.
-      // Move it to its own sender's queue, where it does not block other processes.
+      // This signal was in the node's queue only to wait for a signal from an unknown sender, which has now
+      // been sent. Move it to its own sender's queue, where it does not block other processes.
       first.next = undefined;
       if (next === undefined) this.#queues.delete(key);
       else queue.first = next;

@@ -15,15 +15,15 @@ const NEW_PID = 88;
 const PID = 103;
 const ATOM_CACHE_REF = 82;
 /**
- * The maximum number of elements in a term that we skip, such as a trace label, spawn options or an unused field. Such
- * terms are normally small, but a label can be any term. Skipping this many elements takes two milliseconds. The limit
- * does not apply to exit reasons, which are read as a body.
+ * The maximum number of elements in a term that we skip, such as a trace label, spawn options or an unused
+ * field. Such terms are normally small, but a label can be any term. Skipping this many elements takes two
+ * milliseconds. The limit does not apply to exit reasons, which are read as a body.
  */
 const MAX_ELEMENTS = 2 ** 16;
 /**
- * The maximum number of elements that we scan to find the end of an oversized term, such as a trace label. A term with
- * more than `MAX_ELEMENTS` elements gets its signal refused. We still look for the body that follows the term, because
- * the body tells us which call has failed.
+ * The maximum number of elements that we scan to find the end of an oversized term, such as a trace label. A
+ * term with more than `MAX_ELEMENTS` elements gets its signal refused. We still look for the body that
+ * follows the term, because the body tells us which call has failed.
  */
 const MAX_REFUSED_ELEMENTS = 2 ** 20;
 
@@ -39,7 +39,10 @@ export class SignalReader {
   readonly #peer: Atom;
   /** The offset of a term that was too large even to skip, or 0 if the current signal has no such term. */
   #cutAt = 0;
-  /** The total size in bytes of the terms in the current signal that were skipped for having too many elements. */
+  /**
+   * The total size in bytes of the terms in the current signal that were skipped for having too many
+   * elements.
+   */
   #refusedBytes = 0;
 
   /** @param peer the node at the other end. Only its own pids may send links, monitors and exit signals. */
@@ -213,13 +216,13 @@ export class SignalReader {
   }
 
   /**
-   * Records the rest of the frame as the signal's body. The body is either the payload, or an exit reason at the end of
-   * the control message.
+   * Records the rest of the frame as the signal's body. The body is either the payload, or an exit reason at
+   * the end of the control message.
    */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
     if (this.#cutAt > 0) {
-      // A term before the body was too large to skip, so we do not know where the body starts. Report the rest of the
-      // frame as missing.
+      // A term before the body was too large to skip, so we do not know where the body starts. Report the
+      // rest of the frame as missing.
       this.signal.bodyStart = this.#cutAt;
       this.signal.bodyEnd = this.#cutAt + 1;
       this.signal.missingBytes = end - this.signal.bodyEnd;
@@ -245,8 +248,8 @@ export class SignalReader {
   }
 
   /**
-   * Reads a trace token. We validate it strictly, because a BEAM does not check the tokens that it receives, and an
-   * invalid token can crash it.
+   * Reads a trace token. We validate it strictly, because a BEAM does not check the tokens that it receives,
+   * and an invalid token can crash it.
    */
   #token(): void {
     const reader = this.#reader;
@@ -278,8 +281,8 @@ export class SignalReader {
   }
 
   /**
-   * Skips a term whose size is up to the sending application, such as a trace label. If the term has too many elements, the
-   * signal is refused but the connection stays open.
+   * Skips a term whose size is up to the sending application, such as a trace label. If the term has too many
+   * elements, the signal is refused but the connection stays open.
    * @returns false if the term is so large that we gave up looking for its end
    */
   #skipped(what: string): boolean {
@@ -347,7 +350,10 @@ export class SignalReader {
     if (op === OP.SPAWN_REQUEST_TT) this.#token();
   }
 
-  /** Reads `ALTACT_SIG_SEND` (OTP 28+), which is `{37, Flags, From, To, [Token], ...}`. Any further elements are ignored. */
+  /**
+   * Reads `ALTACT_SIG_SEND` (OTP 28+), which is `{37, Flags, From, To, [Token], ...}`. Any further elements
+   * are ignored.
+   */
   #alternate(arity: number): void {
     const reader = this.#reader;
     const signal = this.signal;
@@ -381,8 +387,9 @@ export class SignalReader {
   }
 
   /**
-   * Skips the unused field that held the cookie in early OTP releases. The field may now hold any term. We still
-   * resolve an atom cache reference in it, because an invalid reference shows that the peer's atom cache is broken.
+   * Skips the unused field that held the cookie in early OTP releases. The field may now hold any term. We
+   * still resolve an atom cache reference in it, because an invalid reference shows that the peer's atom
+   * cache is broken.
    */
   #unused(): void {
     const reader = this.#reader;
@@ -392,8 +399,8 @@ export class SignalReader {
 }
 
 /**
- * Whether a trace token's `serial` is a small integer on a 64-bit BEAM. Very large serials do occur, because each spawn
- * multiplies the serial by 16.
+ * Whether a trace token's `serial` is a small integer on a 64-bit BEAM. Very large serials do occur, because
+ * each spawn multiplies the serial by 16.
  */
 function isSerial(serial: number | bigint): boolean {
   return typeof serial === "number" || BigInt.asIntN(60, serial) === serial;

@@ -21,28 +21,31 @@ const EXIT2 = {
 };
 
 /**
- * Encodes signals for one peer, in the variants that the negotiated flags require. Each method writes one complete
- * frame, or throws and writes nothing.
+ * Encodes signals for one peer, in the variants that the negotiated flags require. Each method writes one
+ * complete frame, or throws and writes nothing.
  */
 export class SignalWriter {
   /** The buffer of frames that have not been sent yet. */
   readonly frames: FrameWriter;
   /**
-   * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and {@link SignalWriter.demonitor}
-   * write nothing, because a C or Java node would close the connection. A BEAM behaves the same way. A monitor then
-   * fires only when the node disconnects.
+   * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and
+   * {@link SignalWriter.demonitor} write nothing, because a C or Java node would close the connection. A BEAM
+   * behaves the same way. A monitor then fires only when the node disconnects.
    */
   readonly monitors: boolean;
-  /** Whether the peer accepts any term as a trace label. If not, it accepts only small integers ({@link Signal.smallLabel}). */
+  /**
+   * Whether the peer accepts any term as a trace label. If not, it accepts only small integers
+   * ({@link Signal.smallLabel}).
+   */
   readonly traceLabels: boolean;
   /** Whether the peer supports {@link SignalWriter.sendPriority} (OTP 28+). */
   readonly priorities: boolean;
   /** Whether the peer can receive messages sent to an alias. Some nodes that are not BEAMs cannot. */
   readonly aliases: boolean;
   /**
-   * Whether large messages to aliases are fragmented. Fragmenting lets other signals pass a large message, but is
-   * unsafe with some OTP releases. If the alias is no longer active, for example after a call has timed out, the
-   * fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
+   * Whether large messages to aliases are fragmented. Fragmenting lets other signals pass a large message,
+   * but is unsafe with some OTP releases. If the alias is no longer active, for example after a call has
+   * timed out, the fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
    */
   fragmentsAliases: boolean;
   /**
@@ -51,9 +54,9 @@ export class SignalWriter {
    */
   fragmentsPriorities = false;
   /**
-   * Called the first time that a large message is sent unfragmented because `fragmentsAliases` or `fragmentsPriorities`
-   * is false. The callback can then check the peer's exact release, and enable fragments if that release handles them
-   * safely.
+   * Called the first time that a large message is sent unfragmented because `fragmentsAliases` or
+   * `fragmentsPriorities` is false. The callback can then check the peer's exact release, and enable
+   * fragments if that release handles them safely.
    */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
@@ -80,8 +83,8 @@ export class SignalWriter {
   }
 
   /**
-   * Whether the peer acknowledges UNLINK. Some nodes that are not BEAMs do not, so we remove a link to such a node
-   * without waiting.
+   * Whether the peer acknowledges UNLINK. Some nodes that are not BEAMs do not, so we remove a link to such a
+   * node without waiting.
    */
   get acknowledgesUnlink(): boolean {
     return this.#unlinkId;
@@ -130,7 +133,10 @@ export class SignalWriter {
     this.#sendAlias(this.priorities ? ALTACT.ALIAS : -1, from, alias, body, token);
   }
 
-  /** Sends a message or an exit signal to a priority alias (OTP 28+). The process receives it before ordinary signals. */
+  /**
+   * Sends a message or an exit signal to a priority alias (OTP 28+). The process receives it before ordinary
+   * signals.
+   */
   sendPriority(from: Pid, alias: Reference, body: BodySource, isExit: boolean): void {
     this.#sendAlias(ALTACT.ALIAS | ALTACT.PRIO | (isExit ? ALTACT.EXIT : 0), from, alias, body, undefined);
   }
@@ -149,7 +155,10 @@ export class SignalWriter {
     else this.#pairWithId(OP.UNLINK_ID, id, from, to);
   }
 
-  /** Acknowledges an UNLINK_ID that `to` has sent. Call it only if {@link SignalWriter.acknowledgesUnlink} is true. */
+  /**
+   * Acknowledges an UNLINK_ID that `to` has sent. Call it only if {@link SignalWriter.acknowledgesUnlink} is
+   * true.
+   */
   unlinkAck(id: number | bigint, from: Pid, to: Pid): void {
     this.#pairWithId(OP.UNLINK_ID_ACK, id, from, to);
   }
@@ -186,8 +195,8 @@ export class SignalWriter {
 
   /**
    * Monitors a process on the peer by pid or by name (see {@link SignalWriter.monitors}).
-   * @param afterAll whether to send the monitor after the earlier signals of all processes. An answer to the monitor
-   *   then confirms that those signals have arrived.
+   * @param afterAll whether to send the monitor after the earlier signals of all processes. An answer to the
+   *   monitor then confirms that those signals have arrived.
    */
   monitor(from: Pid, target: Pid | Atom, ref: Reference, afterAll = false): void {
     this.#monitoring(OP.MONITOR_P, from, target, ref, afterAll);
@@ -200,9 +209,11 @@ export class SignalWriter {
 
   /**
    * Reports that a monitored process has exited. If it was monitored by name, `from` is that name.
-   * @param sender the monitored process. Its earlier messages are sent before the DOWN. With undefined, the earlier
-   *   messages of all processes are sent first. Pass 0 if the name was not registered, and the DOWN waits for nothing.
-   * @param hasExited false if the process may still be alive, in which case its later signals wait for the DOWN
+   * @param sender the monitored process. Its earlier messages are sent before the DOWN. With undefined, the
+   *   earlier messages of all processes are sent first. Pass 0 if the name was not registered, and the DOWN
+   *   waits for nothing.
+   * @param hasExited false if the process may still be alive, in which case its later signals wait for the
+   * DOWN
    */
   down(
     from: Pid | Atom,

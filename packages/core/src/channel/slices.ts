@@ -1,9 +1,11 @@
 /**
- * Splits work on a large message into slices for the scheduler in wire's `turns.ts`. Most messages are finished within
- * one turn of the event loop, so callers try `runSlice` first and call `addJob` only if work remains.
+ * Splits work on a large message into slices for the scheduler in wire's `turns.ts`. Most messages are
+ * finished within one turn of the event loop, so callers try `runSlice` first and call `addJob` only if work
+ * remains.
  *
- * A message that is being processed still occupies memory. Its size therefore counts against its cluster's memory
- * budget (`FragmentRoom`). While too much data is unfinished, we stop reading large messages from that cluster.
+ * A message that is being processed still occupies memory. Its size therefore counts against its cluster's
+ * memory budget (`FragmentRoom`). While too much data is unfinished, we stop reading large messages from that
+ * cluster.
  */
 import { runInTurns, runNow } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "./fragments.ts";
@@ -33,8 +35,8 @@ export function runSlice(step: SlicedWork["step"]): boolean {
 }
 
 /**
- * Queues a job that runs in slices, so that it does not delay other signals. Each cluster gets equal time, however many
- * jobs it has.
+ * Queues a job that runs in slices, so that it does not delay other signals. Each cluster gets equal time,
+ * however many jobs it has.
  */
 export function addJob(job: SlicedWork): void {
   const { bytes, room } = job;

@@ -23,8 +23,8 @@ export class Incoming {
   #signals = 0;
   #ticked = false;
   /**
-   * `#shared` is the current chunk, if it is in the read buffer that all sockets share. That buffer is reused, so
-   * signals refer to `#copy` instead.
+   * `#shared` is the current chunk, if it is in the read buffer that all sockets share. That buffer is
+   * reused, so signals refer to `#copy` instead.
    */
   #shared: Buffer | undefined;
   #copy: Buffer | undefined;
@@ -141,7 +141,8 @@ export class Incoming {
     this.#turns.end(length);
     if (this.#polls) stayAwake();
     const { gatherMs = 0 } = limits;
-    // A chunk without a complete signal is part of a large message. Pausing helps only to batch small messages.
+    // A chunk without a complete signal is part of a large message. Pausing helps only to batch small
+    // messages.
     if (gatherMs === 0 || this.#signals === 0 || !oneWay.received(length)) return;
     if (connection.closeReason !== undefined) return;
     this.pause();
@@ -157,8 +158,8 @@ export class Incoming {
     const signal = this.#reader.read(bytes, start, end);
     if (signal === undefined) return;
     this.#signals++;
-    // Calls are two-way traffic. A call starts with a monitor and its reply goes to an alias, so only messages to a pid
-    // or a name count as one-way.
+    // Calls are two-way traffic. A call starts with a monitor and its reply goes to an alias, so only
+    // messages to a pid or a name count as one-way.
     if (signal.kind !== SIGNAL.SEND || signal.to instanceof Reference) this.#parts.oneWay.answered = true;
     if (signal.bytes === this.#shared) signal.bytes = this.#copy ??= Buffer.from(bytes);
     this.#emit(signal);
@@ -171,8 +172,8 @@ export class Incoming {
   }
 
   /**
-   * Counts a large incomplete frame against the shared memory budget (`FragmentRoom`). Also pauses in the middle of a
-   * large message while too many earlier large messages are still being processed.
+   * Counts a large incomplete frame against the shared memory budget (`FragmentRoom`). Also pauses in the
+   * middle of a large message while too many earlier large messages are still being processed.
    */
   #hold(): void {
     const { connection } = this.#parts;
@@ -188,8 +189,8 @@ export class Incoming {
   }
 
   /**
-   * Called when the shared memory budget is exceeded and this connection must release memory. Skips the incomplete
-   * frame if possible, and otherwise closes the connection.
+   * Called when the shared memory budget is exceeded and this connection must release memory. Skips the
+   * incomplete frame if possible, and otherwise closes the connection.
    */
   readonly #refuse = (_: object, mayClose: boolean): boolean => {
     try {

@@ -1,6 +1,6 @@
 /**
- * Traffic counts as a one-way stream once this many chunks in a row have arrived without a request or a reply, and we
- * have sent nothing in between.
+ * Traffic counts as a one-way stream once this many chunks in a row have arrived without a request or a
+ * reply, and we have sent nothing in between.
  */
 const ONE_WAY_CHUNKS = 16;
 /** Chunks of this size are already efficient to read, so we do not pause after them. */
@@ -9,8 +9,8 @@ const FULL_BYTES = 16 * 1024;
 const TRICKLE_BYTES = 512;
 
 /**
- * Detects one-way streams of small messages. If we pause briefly between reads, such messages arrive in larger chunks,
- * which saves CPU on both sides.
+ * Detects one-way streams of small messages. If we pause briefly between reads, such messages arrive in
+ * larger chunks, which saves CPU on both sides.
  */
 export class OneWay {
   /** Whether we have sent something, or received a request or a reply, since the last chunk. */

@@ -1,5 +1,5 @@
-// Waking an idle CPU core can take longer than handling a message. With `ISTHMUS_BUSY_WAIT=on`, the event loop polls for the next
-// message for a moment before it sleeps, as a BEAM's schedulers do (`+sbwt`).
+// Waking an idle CPU core can take longer than handling a message. With `ISTHMUS_BUSY_WAIT=on`, the event
+// loop polls for the next message for a moment before it sleeps, as a BEAM's schedulers do (`+sbwt`).
 import { performance } from "node:perf_hooks";
 
 /** How long to keep polling after the last chunk, in milliseconds. */

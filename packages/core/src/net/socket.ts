@@ -90,25 +90,25 @@ export function listen(
         close: () => server.close(),
       });
     };
-    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each worker would get connections
-    // that are meant for the others.
+    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each worker would get
+    // connections that are meant for the others.
     detached(() => server.listen({ port: target.port, host: target.host, exclusive: true }, onListening));
   });
 }
 
 /**
- * The read buffer that all sockets share. A larger buffer would be no faster, because it would not fit in the CPU
- * cache.
+ * The read buffer that all sockets share. A larger buffer would be no faster, because it would not fit in the
+ * CPU cache.
  */
 const received = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
- * Makes a connected socket read into one buffer that all sockets share. By default Node.js allocates 64 KiB for every read,
- * and for large messages those allocations cost more than copying the data. `onread` can only be set when a socket is
- * created, so we move the handle to a new `Socket`.
+ * Makes a connected socket read into one buffer that all sockets share. By default Node.js allocates 64 KiB
+ * for every read, and for large messages those allocations cost more than copying the data. `onread` can only
+ * be set when a socket is created, so we move the handle to a new `Socket`.
  * @param receive gets bytes that are valid only during the call
- * @returns the stream to use from now on. `stream` is returned unchanged if it is not plain TCP, if it has buffered
- *   data, or if the runtime is not Node.js.
+ * @returns the stream to use from now on. `stream` is returned unchanged if it is not plain TCP, if it has
+ *   buffered data, or if the runtime is not Node.js.
  */
 export function readShared(stream: Duplex, receive: (bytes: Buffer) => boolean): Duplex {
   const old = stream as Duplex & { _handle?: object | null; connecting?: boolean };

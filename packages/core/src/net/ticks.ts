@@ -26,8 +26,8 @@ export class Ticks {
 
   /** Answers a tick. Otherwise a peer with a shorter tick time than ours would conclude that we are down. */
   answer(): void {
-    // Do not answer if we have written since the last tick, or two nodes would keep answering each other's ticks
-    // forever.
+    // Do not answer if we have written since the last tick, or two nodes would keep answering each other's
+    // ticks forever.
     if (this.wrote) this.wrote = false;
     else this.#send();
   }

@@ -14,14 +14,15 @@ const LENGTH = 400;
 /** Larger bodies are not decoded. */
 const MAX_BODY_BYTES = 64 * 1024;
 /**
- * The maximum printed length of a cookie, which is 255 bytes as comma-separated numbers. We format this many characters
- * beyond `LENGTH`, so that a cookie is still recognized and redacted if the line ends in the middle of it.
+ * The maximum printed length of a cookie, which is 255 bytes as comma-separated numbers. We format this many
+ * characters beyond `LENGTH`, so that a cookie is still recognized and redacted if the line ends in the
+ * middle of it.
  */
 const COOKIE_LENGTH = 255 * 5;
 
 /**
- * The cookies of all traced connections. Every cookie is redacted on every connection, because a bridge forwards
- * messages between clusters.
+ * The cookies of all traced connections. Every cookie is redacted on every connection, because a bridge
+ * forwards messages between clusters.
  */
 const cookies = new Set<Cookie>();
 const terms = new TermReader();

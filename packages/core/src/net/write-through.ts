@@ -1,7 +1,8 @@
-// An application may reuse a binary as soon as `send` returns, so we normally copy it. For a large binary, it is cheaper to hand the
-// message to the operating system at once, and to copy only the part that it does not take. A stream cannot do that, because it keeps
-// the caller's buffer after a partial write. We therefore write to the socket's file descriptor, which is private to Node.js. Wherever
-// the descriptor is not available, binaries are copied.
+// An application may reuse a binary as soon as `send` returns, so we normally copy it. For a large binary, it
+// is cheaper to hand the message to the operating system at once, and to copy only the part that it does not
+// take. A stream cannot do that, because it keeps the caller's buffer after a partial write. We therefore
+// write to the socket's file descriptor, which is private to Node.js. Wherever the descriptor is not
+// available, binaries are copied.
 
 import { writevSync } from "node:fs";
 import { Socket } from "node:net";

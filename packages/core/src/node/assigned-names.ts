@@ -15,9 +15,9 @@ export function randomCreation(): number {
 }
 
 /**
- * The names that this node assigns to nodes that ask for a dynamic name (`NAME_ME`). After such a node disconnects, we
- * reuse its name with the next creation. We do this because a BEAM keeps every node name that it sees as an atom
- * forever.
+ * The names that this node assigns to nodes that ask for a dynamic name (`NAME_ME`). After such a node
+ * disconnects, we reuse its name with the next creation. We do this because a BEAM keeps every node name that
+ * it sees as an atom forever.
  */
 export class AssignedNames {
   /** The free names, by host. The most recently released name is reused first. */
@@ -41,8 +41,8 @@ export class AssignedNames {
   }
 
   /**
-   * Call this when the handshake has failed. If the name was new, we discard it instead of keeping it for reuse,
-   * because unauthenticated peers can ask for any number of names.
+   * Call this when the handshake has failed. If the name was new, we discard it instead of keeping it for
+   * reuse, because unauthenticated peers can ask for any number of names.
    */
   refused(name: AssignedName): void {
     if (name.isUsed) this.#release(name);

@@ -90,5 +90,7 @@ export function wordIn<Word extends string>(term: Term | undefined): Word | unde
   return term instanceof Atom ? (term.text as Word) : undefined;
 }
 
-/** The longest pause between a client's attempts to connect. A stopping bridge waits this long for clients. */
+/**
+ * The longest pause between a client's attempts to connect. A stopping bridge waits this long for clients.
+ */
 export const CLIENT_REDIAL_MS = 3000;

@@ -5,11 +5,16 @@ import { channel } from "node:diagnostics_channel";
 
 /** Published when a node connects, with `{ node, peer, hidden, creation }`. */
 export const nodeUp = channel("isthmus.node.up");
-/** Published when a connection closes, with `{ node, peer, hidden, reason }`. `reason` is an `IsthmusError`. */
+/**
+ * Published when a connection closes, with `{ node, peer, hidden, reason }`. `reason` is an `IsthmusError`.
+ */
 export const nodeDown = channel("isthmus.node.down");
 /** Published when an outgoing connection fails, with `{ node, peer, error }`. */
 export const connectFailed = channel("isthmus.node.connect_failed");
-/** Published when an incoming connection is refused, with `{ node, peer, address, error }`. `peer` may be undefined. */
+/**
+ * Published when an incoming connection is refused, with `{ node, peer, address, error }`. `peer` may be
+ * undefined.
+ */
 export const acceptFailed = channel("isthmus.node.accept_failed");
 /** Published when a blocked event loop has delayed our ticks, with `{ node, lateMs }`. */
 export const loopLate = channel("isthmus.node.loop_late");

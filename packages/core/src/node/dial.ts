@@ -72,8 +72,8 @@ export async function dialNode(
   try {
     const stream =
       tls === undefined ? socket : await connectTls(socket, tls.dial, node, { timeoutMs, signal, clock });
-    // A socket error before the handshake starts must not crash the process. The handshake will notice that the stream
-    // is closed.
+    // A socket error before the handshake starts must not crash the process. The handshake will notice that
+    // the stream is closed.
     stream.on("error", () => undefined);
     await beforeHandshake?.();
     const { outcome, rest } = await runInitiator(stream, {

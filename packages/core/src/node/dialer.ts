@@ -6,8 +6,8 @@ import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.t
 import type { DynamicName } from "./options.ts";
 
 /**
- * Our node's name, and the callbacks that {@link Dialer} uses to receive a dynamic name and to detect another node
- * with our name.
+ * Our node's name, and the callbacks that {@link Dialer} uses to receive a dynamic name and to detect another
+ * node with our name.
  */
 export interface DialerOptions extends DialOptions {
   /** Our current name. */
@@ -17,8 +17,8 @@ export interface DialerOptions extends DialOptions {
   /** Called when another node has assigned us a name. */
   readonly onNamed: (name: string, creation: number) => void;
   /**
-   * Checks whether another running node is connected to `peer` under our name. If `warns` is set, the other node is
-   * also asked to log a warning.
+   * Checks whether another running node is connected to `peer` under our name. If `warns` is set, the other
+   * node is also asked to log a warning.
    */
   readonly hasTwin: (
     peer: string,
@@ -35,7 +35,10 @@ const WARNING_MS = 600_000;
 export class Dialer {
   readonly #options: () => DialerOptions;
   readonly #local: () => LocalSide;
-  /** The node that assigned our name. After we disconnect from that node, it may give our name to another node. */
+  /**
+   * The node that assigned our name. After we disconnect from that node, it may give our name to another
+   * node.
+   */
   #namer: string | undefined;
   #naming: Promise<unknown> | undefined;
   /** When we last warned another node that uses our name. */
@@ -84,8 +87,8 @@ export class Dialer {
   }
 
   /**
-   * Connects under our current name. The peer may already have a connection under that name. We replace that connection
-   * if it is stale, but not if another running node is using it.
+   * Connects under our current name. The peer may already have a connection under that name. We replace that
+   * connection if it is stale, but not if another running node is using it.
    */
   async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
@@ -111,7 +114,10 @@ export class Dialer {
   }
 }
 
-/** A handshake can offer only one cookie, and while a cookie is being replaced we cannot know which one the peer has. */
+/**
+ * A handshake can offer only one cookie, and while a cookie is being replaced we cannot know which one the
+ * peer has.
+ */
 async function dialWithEachCookie(
   peer: string,
   local: LocalSide,

@@ -19,8 +19,8 @@ const ELEMENT_BYTES = 64;
 /** The size limits for a group name when `PgOptions.plainNames` is set. */
 const PLAIN = { maxBytes: 1024, maxElements: 64 };
 /**
- * The tags that a group name may contain when `PgOptions.plainNames` is set. They stand for atoms, tuples, lists,
- * strings, binaries and integers of up to 255 bytes.
+ * The tags that a group name may contain when `PgOptions.plainNames` is set. They stand for atoms, tuples,
+ * lists, strings, binaries and integers of up to 255 bytes.
  */
 const PLAIN_TAGS = new Set([82, 100, 115, 118, 119, 104, 105, 108, 107, 109, 110]);
 
@@ -46,7 +46,10 @@ export function keyOf(reader: TermReader): string {
   return groupKey(reader.term());
 }
 
-/** Like {@link keyOf}, but returns undefined without decoding the name if `PgOptions.plainNames` does not allow it. */
+/**
+ * Like {@link keyOf}, but returns undefined without decoding the name if `PgOptions.plainNames` does not
+ * allow it.
+ */
 export function plainKeyOf(reader: TermReader): string | undefined {
   const { bytes, offset: start } = reader;
   reader.skip();
@@ -84,8 +87,8 @@ function ordered(term: Term, depth: number): Term {
   // This matches both `Map` and `TermMap`.
   if ("entries" in term && "has" in term) {
     const entries = Array.from(term, ([key, value]): [Term, Term] => [next(key), next(value)]);
-    // This map may be a key of an outer map, and sorting the outer map compares it many times. A `TermMap` makes that
-    // faster than a `Map`, because it caches the order of its keys.
+    // This map may be a key of an outer map, and sorting the outer map compares it many times. A `TermMap`
+    // makes that faster than a `Map`, because it caches the order of its keys.
     return new TermMap(entries.sort(([a], [b]) => compareTermsExact(a, b)));
   }
   return term;

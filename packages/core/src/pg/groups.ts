@@ -61,11 +61,11 @@ export type GroupFilter = (group: Term) => boolean;
 export const OTHER_GROUPS = { maxMembers: 2048, maxNameBytes: 2 * 1024 * 1024 };
 
 /**
- * Limits how many members one node may announce, and how much memory its group names may use. Further members are
- * ignored.
+ * Limits how many members one node may announce, and how much memory its group names may use. Further members
+ * are ignored.
  *
- * A peer that knows the cookie could evade these limits by connecting under many made-up names. So when the total over
- * all nodes reaches ten times either limit, both limits drop to 1% of their configured values.
+ * A peer that knows the cookie could evade these limits by connecting under many made-up names. So when the
+ * total over all nodes reaches ten times either limit, both limits drop to 1% of their configured values.
  */
 export class SourceLimits {
   readonly maxMembers: number;
@@ -81,7 +81,9 @@ export class SourceLimits {
     this.maxNameBytes = maxNameBytes;
   }
 
-  /** How many members a source may add to a group. `nameBytes` is 0 if the source already has members there. */
+  /**
+   * How many members a source may add to a group. `nameBytes` is 0 if the source already has members there.
+   */
   room(
     source: MemberSource,
     nameBytes: number,
@@ -112,8 +114,8 @@ interface Group {
 }
 
 /**
- * The members of all groups, and the sources that announced them. This class reports each change after making it, and
- * does no I/O.
+ * The members of all groups, and the sources that announced them. This class reports each change after making
+ * it, and does no I/O.
  */
 export class Groups {
   readonly #groups = new Map<string, Group>();
@@ -123,7 +125,10 @@ export class Groups {
     this.#changed = changed;
   }
 
-  /** Lists a group's members from `source`, or from all sources by default. A process that joined twice is listed twice. */
+  /**
+   * Lists a group's members from `source`, or from all sources by default. A process that joined twice is
+   * listed twice.
+   */
   members(key: string, source?: MemberSource): Pid[] {
     const pids: Pid[] = [];
     for (const each of source === undefined ? (this.#groups.get(key)?.sources ?? []) : [source]) {
@@ -214,8 +219,8 @@ export class Groups {
   }
 
   /**
-   * Removes `pids` from several groups. `groups` says how many times the pids leave each group. A small message can
-   * list many groups and many pids, so we must not loop over all pids for each group.
+   * Removes `pids` from several groups. `groups` says how many times the pids leave each group. A small
+   * message can list many groups and many pids, so we must not loop over all pids for each group.
    */
   *leave(source: MemberSource, groups: ReadonlyMap<string, number>, pids: readonly Pid[]): Steps {
     const leaving = timesOf(pids);

@@ -1,7 +1,7 @@
 // Reads the messages of other nodes' scope processes (see `messages.ts`).
 //
-// One message can list millions of members, far more than a node may announce. So nothing here grows with the message.
-// Joins and leaves are handed over in batches, and a full list is cut off at the limits.
+// One message can list millions of members, far more than a node may announce. So nothing here grows with the
+// message. Joins and leaves are handed over in batches, and a full list is cut off at the limits.
 
 import type { Pid, TermReader } from "@isthmus/etf";
 import { GEN_CAST } from "../calls/gen-messages.ts";
@@ -38,7 +38,9 @@ export type PgMessage =
       readonly type: "leave";
       readonly peer: Pid;
       readonly pids: readonly Pid[];
-      /** For each group key, how many times the group is listed. All `pids` leave the group that many times. */
+      /**
+       * For each group key, how many times the group is listed. All `pids` leave the group that many times.
+       */
       readonly groups: ReadonlyMap<string, number>;
     };
 
@@ -95,7 +97,10 @@ class ChangeReader {
   readonly #peer: Pid;
   /** Whether the message lists all of the node's members, and so has to be handed over in one piece. */
   readonly #isSync: boolean;
-  /** The changes for each group are merged, because a `Map` gets slow when the same key is added and deleted repeatedly. */
+  /**
+   * The changes for each group are merged, because a `Map` gets slow when the same key is added and deleted
+   * repeatedly.
+   */
   #changes: Changes = new Map();
   #members = 0;
   #nameBytes = 0;
@@ -116,8 +121,8 @@ class ChangeReader {
     const start = reader.offset;
     reader.skip();
     const nameBytes = reader.offset - start;
-    // The name is decoded for the group's first member. Empty groups do not count against any limit, so decoding their
-    // names would let a sender cause unlimited work.
+    // The name is decoded for the group's first member. Empty groups do not count against any limit, so
+    // decoding their names would let a sender cause unlimited work.
     let named: { readonly key: string | undefined } | undefined;
     for (const side of hasRemoved ? (["add", "remove"] as const) : (["add"] as const))
       yield* eachPid(reader, (pid) => {

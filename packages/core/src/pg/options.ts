@@ -10,10 +10,11 @@ export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
   /**
-   * The maximum number of memberships that another node may announce. Further memberships are ignored and logged.
+   * The maximum number of memberships that another node may announce. Further memberships are ignored and
+   * logged.
    *
-   * When the total over all nodes reaches ten times `maxMembersPerNode` or ten times `maxNameBytesPerNode`, both limits
-   * drop to 1% of their configured values.
+   * When the total over all nodes reaches ten times `maxMembersPerNode` or ten times `maxNameBytesPerNode`,
+   * both limits drop to 1% of their configured values.
    * @default 100000
    */
   readonly maxMembersPerNode?: number;
@@ -24,9 +25,9 @@ export interface PgOptions {
    */
   readonly maxNameBytesPerNode?: number;
   /**
-   * Ignores a group from another node if its name has more than 1024 bytes or 64 elements, or contains anything other
-   * than atoms, integers, binaries, tuples and lists. Use this if you forward groups from untrusted nodes to other
-   * nodes.
+   * Ignores a group from another node if its name has more than 1024 bytes or 64 elements, or contains
+   * anything other than atoms, integers, binaries, tuples and lists. Use this if you forward groups from
+   * untrusted nodes to other nodes.
    * @default false
    */
   readonly plainNames?: boolean;

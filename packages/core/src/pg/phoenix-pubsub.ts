@@ -17,14 +17,15 @@ export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
   /** The PubSub server's name, written as in Elixir, such as `MyApp.PubSub`. */
   readonly name: string | Atom;
   /**
-   * How many groups of the server's pool to join at startup, from 1 to 1024. You rarely need to set this, because this node
-   * also joins any other group of the pool as soon as another node announces it.
+   * How many groups of the server's pool to join at startup, from 1 to 1024. You rarely need to set this,
+   * because this node also joins any other group of the pool as soon as another node announces it.
    * @default 1
    */
   readonly poolSize?: number;
   /**
-   * An existing `Elixir.Phoenix.PubSub` scope to use. Pass it to run several PubSub servers on one node, because they
-   * must share a scope. The scope stays open when this server is closed, and the other scope options have no effect.
+   * An existing `Elixir.Phoenix.PubSub` scope to use. Pass it to run several PubSub servers on one node,
+   * because they must share a scope. The scope stays open when this server is closed, and the other scope
+   * options have no effect.
    * @default a new scope
    */
   readonly pg?: PgScope;
@@ -66,8 +67,8 @@ export function findPhoenixPubSub(node: PgNode, name: Atom): PhoenixPubSub | und
 }
 
 /**
- * Joins the `Phoenix.PubSub` server of the connected nodes. They must run Phoenix.PubSub 2 with the default adapter,
- * `Phoenix.PubSub.PG2`.
+ * Joins the `Phoenix.PubSub` server of the connected nodes. They must run Phoenix.PubSub 2 with the default
+ * adapter, `Phoenix.PubSub.PG2`.
  * @throws IsthmusError `OPTION_INVALID`, or `NAME_TAKEN` if this node already runs the server. It also throws
  *   `NAME_TAKEN` if the scope is already running and you did not pass it as `pg`.
  */
@@ -79,8 +80,9 @@ export function startPhoenixPubSub(node: PgNode, options: PhoenixPubSubOptions):
 /**
  * A `Phoenix.PubSub` server, through which programs on any node subscribe to topics and broadcast messages.
  *
- * As with the adapter in Elixir, each node has a process that is registered as `Name.Adapter` and is a member of the
- * group of that name. To broadcast, a node sends `{forward_to_local, Topic, Message, Dispatcher}` to all members.
+ * As with the adapter in Elixir, each node has a process that is registered as `Name.Adapter` and is a member
+ * of the group of that name. To broadcast, a node sends `{forward_to_local, Topic, Message, Dispatcher}` to
+ * all members.
  */
 export class PhoenixPubSub implements Disposable {
   readonly #pg: PgScope;
@@ -137,7 +139,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Calls `listener` with each message that is broadcast on a topic. @returns a function that removes the listener
+   * Calls `listener` with each message that is broadcast on a topic. @returns a function that removes the
+   * listener
    * @throws IsthmusError `PROCESS_DEAD` when the server is closed
    */
   subscribe(topic: string, listener: (broadcast: PhoenixBroadcast) => void): () => void {
@@ -153,8 +156,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Sends a message to the subscribers of a topic on all nodes, like `Phoenix.PubSub.broadcast/4`. Local listeners are
-   * called later in the same turn, with the same term object.
+   * Sends a message to the subscribers of a topic on all nodes, like `Phoenix.PubSub.broadcast/4`. Local
+   * listeners are called later in the same turn, with the same term object.
    * @throws IsthmusError `PROCESS_DEAD` when the server is closed, a code of `@isthmus/etf`
    */
   broadcast(topic: string, message: Term, options: PhoenixBroadcastOptions = {}): void {
@@ -164,8 +167,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Sends a message to the subscribers of a topic on one node, like `Phoenix.PubSub.direct_broadcast/5`. Connects if
-   * necessary.
+   * Sends a message to the subscribers of a topic on one node, like `Phoenix.PubSub.direct_broadcast/5`.
+   * Connects if necessary.
    * @throws IsthmusError with the same codes as {@link PhoenixPubSub.broadcast}
    */
   directBroadcast(
@@ -195,8 +198,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Joins a group if it belongs to the pool. We must be in all of the pool's groups, because Phoenix sends each
-   * broadcast to only one group, chosen by the sender's pid.
+   * Joins a group if it belongs to the pool. We must be in all of the pool's groups, because Phoenix sends
+   * each broadcast to only one group, chosen by the sender's pid.
    */
   #follow(group: Term): void {
     if (!(group instanceof Atom) || this.#joined.has(group) || !this.#process.alive) return;
@@ -235,7 +238,10 @@ export class PhoenixPubSub implements Disposable {
   }
 }
 
-/** Returns the names of the pool's groups in Phoenix.PubSub 2, which are `Name.Adapter`, `Name.Adapter_2` and so on. */
+/**
+ * Returns the names of the pool's groups in Phoenix.PubSub 2, which are `Name.Adapter`, `Name.Adapter_2` and
+ * so on.
+ */
 function poolGroups(name: Atom, size: number): Atom[] {
   if (!Number.isInteger(size) || size < 1 || size > MAX_POOL_SIZE) {
     throw coreError(

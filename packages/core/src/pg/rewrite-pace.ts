@@ -1,5 +1,5 @@
-// A BEAM's scope rewrites a whole group for each change, so one join costs it as much as the group is large. This file
-// estimates that work. Changes go out at once until it piles up, and are then batched.
+// A BEAM's scope rewrites a whole group for each change, so one join costs it as much as the group is large.
+// This file estimates that work. Changes go out at once until it piles up, and are then batched.
 
 import type { Clock } from "@isthmus/wire";
 

@@ -3,12 +3,15 @@ import { ALIAS } from "../process/atoms.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 
 const SYSTEM = atom("system");
-/** The request of `sys:statistics(Scope, get)`. It changes nothing, whereas an unknown call would crash a BEAM's scope. */
+/**
+ * The request of `sys:statistics(Scope, get)`. It changes nothing, whereas an unknown call would crash a
+ * BEAM's scope.
+ */
 const STATISTICS = tuple(atom("debug"), tuple(atom("statistics"), atom("get")));
 
 /**
- * Resolves when the scope `name` on `node` has handled everything that `process` has sent to it. It also resolves if
- * the node has no such scope or disconnects, and if `process` exits.
+ * Resolves when the scope `name` on `node` has handled everything that `process` has sent to it. It also
+ * resolves if the node has no such scope or disconnects, and if `process` exits.
  */
 export function roundTrip(process: LocalProcess, name: Atom, node: string): Promise<unknown> {
   if (!process.alive) return Promise.resolve();

@@ -15,8 +15,8 @@ export interface ProcessContext {
   /** The open connection to `node`. */
   connection(node: Atom): Connection | undefined;
   /**
-   * Connects to `node` if necessary, then calls `run` with the connection, or with the error. Calls for one node run in
-   * order.
+   * Connects to `node` if necessary, then calls `run` with the connection, or with the error. Calls for one
+   * node run in order.
    */
   whenConnected(
     node: Atom,

@@ -1,6 +1,6 @@
 /**
- * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you can search for
- * the same text in the log of the node that crashed.
+ * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you
+ * can search for the same text in the log of the node that crashed.
  */
 import { Atom, atom, ExportFun, Fun, inspectTerm, type Term, TermMap, Tuple, tuple } from "@isthmus/etf";
 import { changesetErrors, isChangeset, isJsError, placeholder, textOf } from "./term-shape.ts";
@@ -46,7 +46,8 @@ export function describe(term: Term): string {
 
 /**
  * Prints a reason for an error message. Strings and numbers are hidden unless the settings ask for them.
- * @param stack the error's stack trace. By default it is taken from `{Reason, Stack}`, the exit reason of a crashed process
+ * @param stack the error's stack trace. By default it is taken from `{Reason, Stack}`, the exit reason of a
+ * crashed process
  */
 export function describeSafely(term: Term, settings: ErrorSettings, stack?: Term): string {
   try {
@@ -71,7 +72,10 @@ export function elixirText(term: Term, showsValues: boolean): string {
   return printer.elixir(term) + printer.errors;
 }
 
-/** Prints the terms in one error message, and collects the validation errors of any `Ecto.Changeset` among them. */
+/**
+ * Prints the terms in one error message, and collects the validation errors of any `Ecto.Changeset` among
+ * them.
+ */
 class Printer {
   readonly #showsValues: boolean;
   /** Whether lists of integers are printed as numbers even if they look like charlists. */
@@ -134,8 +138,9 @@ function callsIn(stack: Term | undefined): Tuple[] {
 }
 
 /**
- * Gives the frame `{Fun, Arguments, Location}` the usual four elements, and returns any other term unchanged. A stack
- * trace starts with that frame if the fun's module is missing. Without it, the fun's caller would seem to be undefined.
+ * Gives the frame `{Fun, Arguments, Location}` the usual four elements, and returns any other term unchanged.
+ * A stack trace starts with that frame if the fun's module is missing. Without it, the fun's caller would
+ * seem to be undefined.
  */
 export function namedFrame(frame: Term): Term {
   if (!(frame instanceof Tuple) || frame.size !== 3) return frame;
@@ -148,8 +153,8 @@ function isException(term: Term): term is TermMap {
 }
 
 /**
- * Formats an Elixir exception. If it has no `message` field (its module computes the message), its fields are printed
- * instead.
+ * Formats an Elixir exception. If it has no `message` field (its module computes the message), its fields are
+ * printed instead.
  */
 function exceptionText(term: Term, printer: Printer): string | undefined {
   if (!isException(term)) return undefined;
@@ -159,7 +164,10 @@ function exceptionText(term: Term, printer: Printer): string | undefined {
   return `** (${name instanceof Atom ? inspectTerm(name, { syntax: "elixir" }) : ""}) ${text}`;
 }
 
-/** Formats an Erlang error such as `badarg` as the exception that Elixir would show, if it occurred in Elixir code. */
+/**
+ * Formats an Erlang error such as `badarg` as the exception that Elixir would show, if it occurred in Elixir
+ * code.
+ */
 function errorText(term: Term, calls: readonly Tuple[], printer: Printer): string | undefined {
   if (!calls.some(({ elements }) => isElixir(elements[0]))) return undefined;
   const [reason, value] = term instanceof Tuple ? term.elements : [term];

@@ -21,8 +21,8 @@ export class ExitReason implements BodySource {
   }
 
   /**
-   * Encodes the reason. A process must be able to exit with any reason, so a reason that cannot be encoded is replaced
-   * with `{js_error, Message}`.
+   * Encodes the reason. A process must be able to exit with any reason, so a reason that cannot be encoded is
+   * replaced with `{js_error, Message}`.
    */
   #encode(): Buffer {
     try {
@@ -38,8 +38,8 @@ export type RaiseClass = "throw" | "error" | "exit";
 
 /**
  * Raises an exception like Erlang's `throw/1`, `error/1` or `exit/1`. Use it in functions passed to
- * `ProcessTable.expose`, and in the handlers of processes and servers. In a process's handler, it makes the process
- * exit with this reason.
+ * `ProcessTable.expose`, and in the handlers of processes and servers. In a process's handler, it makes the
+ * process exit with this reason.
  * @throws IsthmusError `RAISED`, always
  */
 export function raise(raiseClass: RaiseClass, reason: Term): never {
@@ -49,8 +49,8 @@ export function raise(raiseClass: RaiseClass, reason: Term): never {
 }
 
 /**
- * Converts a thrown value to an Erlang class and reason. An error from {@link raise} carries its own class and reason.
- * Anything else becomes an `error` with the reason `{js_error, Message}`.
+ * Converts a thrown value to an Erlang class and reason. An error from {@link raise} carries its own class
+ * and reason. Anything else becomes an `error` with the reason `{js_error, Message}`.
  */
 export function raisedBy(error: unknown): { readonly class: RaiseClass; readonly reason: Term } {
   if (isIsthmusError(error) && error.code === "RAISED") {

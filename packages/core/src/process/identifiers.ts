@@ -2,8 +2,8 @@ import { type Pid, Reference } from "@isthmus/etf";
 import type { ProcessContext } from "./context.ts";
 
 /**
- * Nodes without the V4_NC flag may read only 15 bits of a pid's ID and 13 bits of its serial, so our pids stay within those
- * limits.
+ * Nodes without the V4_NC flag may read only 15 bits of a pid's ID and 13 bits of its serial, so our pids
+ * stay within those limits.
  */
 const IDS = 2 ** 15;
 const SERIALS = 2 ** 13;
@@ -48,7 +48,9 @@ export class References {
     return new Reference(self, creation, [number % WORD0, Math.floor(number / WORD0), 0]);
   }
 
-  /** Returns the counter value that a reference was made from, or 0 if this node did not create the reference. */
+  /**
+   * Returns the counter value that a reference was made from, or 0 if this node did not create the reference.
+   */
   number(ref: Reference): number {
     const { self, creation } = this.#context;
     const words = ref.words;
@@ -57,7 +59,10 @@ export class References {
   }
 }
 
-/** Returns the counter value that a reference was made from, without checking that this node created the reference. */
+/**
+ * Returns the counter value that a reference was made from, without checking that this node created the
+ * reference.
+ */
 export function referenceNumber(ref: Reference): number {
   return (ref.words[0] as number) + (ref.words[1] as number) * WORD0;
 }

@@ -24,7 +24,10 @@ export interface InboundOptions {
   readonly spawn: (request: SpawnRequest) => void;
 }
 
-/** Delivers signals to local processes. If the receiver does not exist, links and monitors are answered with `noproc`. */
+/**
+ * Delivers signals to local processes. If the receiver does not exist, links and monitors are answered with
+ * `noproc`.
+ */
 export class Inbound implements LocalSignals {
   /** The spawn requests that are waiting for a reply, keyed by the number of their reference. */
   readonly spawning = new Map<number, SpawnWaiter>();
@@ -58,8 +61,8 @@ export class Inbound implements LocalSignals {
   }
 
   /**
-   * Handles an unlink, and acknowledges it even if the process does not exist. The old UNLINK has no ID and gets no
-   * acknowledgement.
+   * Handles an unlink, and acknowledges it even if the process does not exist. The old UNLINK has no ID and
+   * gets no acknowledgement.
    */
   unlink(id: number | bigint | undefined, from: Pid, to: Pid): void {
     this.#registry.find(to)?.links.unlinkArrived(from);

@@ -2,12 +2,12 @@ import type { Pid } from "@isthmus/etf";
 import { Link, type Owner, type Relations } from "./relations.ts";
 
 /**
- * The links of one process, following "Link Protocol" in the distribution protocol's documentation. Each peer pid is either
- * unknown, linked, or being unlinked with an ID. The methods only update this state, and their results tell the caller which
- * signal to send.
+ * The links of one process, following "Link Protocol" in the distribution protocol's documentation. Each peer
+ * pid is either unknown, linked, or being unlinked with an ID. The methods only update this state, and their
+ * results tell the caller which signal to send.
  *
- * Once all signals have arrived, both processes agree on the state. They can disagree only if the peer uses the old
- * UNLINK without an ID and both processes act at the same time.
+ * Once all signals have arrived, both processes agree on the state. They can disagree only if the peer uses
+ * the old UNLINK without an ID and both processes act at the same time.
  */
 export class Links {
   readonly #relations: Relations;

@@ -4,8 +4,9 @@ import { detached, nextTurn } from "@isthmus/wire/internal";
 const BATCH = 1000;
 
 /**
- * Delivers signals between local processes, in order. Delivery waits until the sender's code has returned. Handlers are
- * therefore never nested, and two processes that keep answering each other cannot overflow the stack.
+ * Delivers signals between local processes, in order. Delivery waits until the sender's code has returned.
+ * Handlers are therefore never nested, and two processes that keep answering each other cannot overflow the
+ * stack.
  */
 export class LocalLoop {
   readonly #failed: (error: unknown) => void;

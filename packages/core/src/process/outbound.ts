@@ -46,7 +46,9 @@ export interface OutboundOptions {
   readonly local: () => LocalSignals;
   /** Called when connecting to a node has failed. The signals that were queued for that node are dropped. */
   readonly lost: (node: Atom, error: IsthmusError) => void;
-  /** How many messages may be queued for one node while we connect to it. Other kinds of signal do not count. */
+  /**
+   * How many messages may be queued for one node while we connect to it. Other kinds of signal do not count.
+   */
   readonly maxQueuedPerNode: number;
 }
 
@@ -91,12 +93,13 @@ class MessageBody extends TermBody {
 }
 
 /**
- * Sends the signals of local processes. A signal for a connected node is written immediately, and a signal for an
- * unconnected node is queued in order until that node is connected. A signal for a local process goes through
- * `LocalLoop`.
+ * Sends the signals of local processes. A signal for a connected node is written immediately, and a signal
+ * for an unconnected node is queued in order until that node is connected. A signal for a local process goes
+ * through `LocalLoop`.
  *
- * We never open a connection just to send an answer, or to end a link or monitor. We also drop EXIT, UNLINK, UNLINK_ID
- * and UNLINK_ID_ACK if the receiving pid has an old creation, because a BEAM would treat them as a protocol error.
+ * We never open a connection just to send an answer, or to end a link or monitor. We also drop EXIT, UNLINK,
+ * UNLINK_ID and UNLINK_ID_ACK if the receiving pid has an old creation, because a BEAM would treat them as a
+ * protocol error.
  */
 export class Outbound {
   readonly #context: ProcessContext;
@@ -127,8 +130,8 @@ export class Outbound {
   }
 
   /**
-   * Returns the error that caused messages to be lost since the last call of this method, or undefined if no message
-   * was lost.
+   * Returns the error that caused messages to be lost since the last call of this method, or undefined if no
+   * message was lost.
    */
   takeLoss(): IsthmusError | undefined {
     const loss = this.#loss;
@@ -137,15 +140,18 @@ export class Outbound {
   }
 
   /**
-   * Marks the last spawn request to `node` as fire-and-forget. If such a request is dropped, no caller gets an error,
-   * so we log it as a lost message.
+   * Marks the last spawn request to `node` as fire-and-forget. If such a request is dropped, no caller gets
+   * an error, so we log it as a lost message.
    */
   unanswered(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.messages++;
   }
 
-  /** Marks the last message to `node` as a call. If a call is dropped, its caller gets the error, so we do not log it. */
+  /**
+   * Marks the last message to `node` as a call. If a call is dropped, its caller gets the error, so we do not
+   * log it.
+   */
   countAsCall(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.calls++;
@@ -212,8 +218,8 @@ export class Outbound {
   }
 
   /**
-   * Whether `node` can receive messages sent to an alias. The result is false only if the node is connected and does
-   * not support aliases.
+   * Whether `node` can receive messages sent to an alias. The result is false only if the node is connected
+   * and does not support aliases.
    */
   supportsAliases(node: Atom): boolean {
     const connection = node === this.#self ? undefined : this.#context.connection(node);
@@ -238,8 +244,8 @@ export class Outbound {
   }
 
   /**
-   * @param settled called if no acknowledgement will come, because the peer never acknowledges an unlink or because the
-   *   node of `to` has restarted
+   * @param settled called if no acknowledgement will come, because the peer never acknowledges an unlink or
+   *   because the node of `to` has restarted
    */
   unlink(id: number, from: Pid, to: Pid, settled: () => void): void {
     if (to.node === this.#self) {
@@ -295,7 +301,8 @@ export class Outbound {
   }
 
   /**
-   * @param unsupported called if the peer does not support SPAWN_REQUEST, as with some nodes that are not BEAMs
+   * @param unsupported called if the peer does not support SPAWN_REQUEST, as with some nodes that are not
+   * BEAMs
    * @throws IsthmusError a code of `@isthmus/etf` when the arguments cannot be encoded
    */
   spawnRequest(node: Atom, request: SpawnRequest, unsupported: () => void): void {
@@ -305,8 +312,8 @@ export class Outbound {
       return;
     }
     const { ref, from, groupLeader, module, function: name, args, options } = request;
-    // Copy into a plain array so that the arguments are encoded as a list. An array from @isthmus/client may be marked
-    // as a tuple.
+    // Copy into a plain array so that the arguments are encoded as a list. An array from @isthmus/client may
+    // be marked as a tuple.
     const body = new EncodedBody([...args]);
     const mfa = { module, function: name, arity: args.length };
     this.#whenConnected(node, (connection) => {
@@ -350,8 +357,8 @@ export class Outbound {
   }
 
   /**
-   * Returns the open connection to `node`. Returns undefined if there is none, or if earlier signals are still queued
-   * and must be sent first.
+   * Returns the open connection to `node`. Returns undefined if there is none, or if earlier signals are
+   * still queued and must be sent first.
    */
   #open(node: Atom): Connection | undefined {
     return this.#queues.size > 0 && this.#queues.has(node) ? undefined : this.#context.connection(node);
@@ -364,8 +371,8 @@ export class Outbound {
   }
 
   /**
-   * Writes a signal only if the node is connected, or earlier signals are already waiting for the connection. It never
-   * opens a connection.
+   * Writes a signal only if the node is connected, or earlier signals are already waiting for the connection.
+   * It never opens a connection.
    */
   #ifConnected(node: Atom, write: Write): void {
     const queue = this.#queues.get(node);

@@ -19,7 +19,9 @@ export type MailboxOverflow =
   /** The process exits with reason `mailbox_full`. */
   | "exit";
 
-/** The options for a new process, such as its name, its handler or mailbox, and how it treats exit signals. */
+/**
+ * The options for a new process, such as its name, its handler or mailbox, and how it treats exit signals.
+ */
 export interface SpawnOptions {
   /**
    * Called synchronously for each message, in order. A process with this handler has no mailbox and cannot
@@ -61,15 +63,18 @@ export interface SpawnOptions {
   readonly groupLeader?: Pid;
 }
 
-/** Reports that a monitored process has exited, does not exist (`noproc`), or is on a node that disconnected (`noconnection`). */
+/**
+ * Reports that a monitored process has exited, does not exist (`noproc`), or is on a node that disconnected
+ * (`noconnection`).
+ */
 export interface Down {
   readonly ref: Reference;
   /** The pid or registered name that was monitored. */
   readonly target: Pid | { readonly name: Atom; readonly node: Atom };
   readonly reason: Term;
   /**
-   * If `reason` is `noconnection`, this error says why there is no connection. If `reason` is `unknown`, this error
-   * says why the real reason could not be decoded.
+   * If `reason` is `noconnection`, this error says why there is no connection. If `reason` is `unknown`, this
+   * error says why the real reason could not be decoded.
    */
   readonly error?: IsthmusError | undefined;
 }
@@ -87,7 +92,9 @@ export type AliasMode = "explicit" | "demonitor" | "reply";
 export interface MonitorOptions {
   /** Called instead of sending the `'DOWN'` message. */
   readonly onDown?: (down: Down) => void;
-  /** Makes the monitor's reference an alias for this process, like the `alias` option of `erlang:monitor/3`. */
+  /**
+   * Makes the monitor's reference an alias for this process, like the `alias` option of `erlang:monitor/3`.
+   */
   readonly alias?: AliasMode;
   /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
   readonly onMessage?: (message: Term) => void;
@@ -105,12 +112,12 @@ export interface AliasOptions {
  * A local process with a pid, which other processes can send to, link to and monitor. Create one with
  * `ProcessTable.spawn`.
  *
- * A process follows Erlang's rules. Signals from one process to another arrive in order, even while the connection is
- * still being made, and delivery is not confirmed. Signals between local processes arrive later in the same turn of the
- * event loop. Their terms are not copied, so do not change a term after sending it.
+ * A process follows Erlang's rules. Signals from one process to another arrive in order, even while the
+ * connection is still being made, and delivery is not confirmed. Signals between local processes arrive later
+ * in the same turn of the event loop. Their terms are not copied, so do not change a term after sending it.
  *
- * `for await` receives messages until the process exits. The loop throws if messages were lost because it was too slow.
- * After the process has exited, its methods throw `PROCESS_DEAD`.
+ * `for await` receives messages until the process exits. The loop throws if messages were lost because it was
+ * too slow. After the process has exited, its methods throw `PROCESS_DEAD`.
  */
 export interface Process extends AsyncIterable<Term> {
   readonly pid: Pid;
@@ -118,9 +125,15 @@ export interface Process extends AsyncIterable<Term> {
   readonly alive: boolean;
   /** The exit reason, or undefined while the process is alive. */
   readonly exitReason: Term | undefined;
-  /** Resolves with the exit reason. Once you have asked for this promise, the program keeps running until then. */
+  /**
+   * Resolves with the exit reason. Once you have asked for this promise, the program keeps running until
+   * then.
+   */
   readonly exited: Promise<Term>;
-  /** Whether exits of linked processes arrive as messages `{'EXIT', Pid, Reason}` instead of ending this process. */
+  /**
+   * Whether exits of linked processes arrive as messages `{'EXIT', Pid, Reason}` instead of ending this
+   * process.
+   */
   trapExit: boolean;
   /** The process that receives the output of `io:format`. */
   readonly groupLeader: Pid;
@@ -135,10 +148,10 @@ export interface Process extends AsyncIterable<Term> {
   readonly dropped: number;
 
   /**
-   * Sends a message. If the receiver's node is not connected, the message is queued while we connect. If connecting
-   * fails, the message is lost. The loss is logged, and `node.flushed()` throws. Sending never blocks, so data for a
-   * slow peer piles up in memory until `ConnectionLimits.maxBacklogBytes` closes the connection. When you send a lot,
-   * await `node.writable()` regularly.
+   * Sends a message. If the receiver's node is not connected, the message is queued while we connect. If
+   * connecting fails, the message is lost. The loss is logged, and `node.flushed()` throws. Sending never
+   * blocks, so data for a slow peer piles up in memory until `ConnectionLimits.maxBacklogBytes` closes the
+   * connection. When you send a lot, await `node.writable()` regularly.
    * @throws IsthmusError a code of `@isthmus/etf` when `message` cannot be encoded
    */
   send(to: Address, message: Term): void;
@@ -152,37 +165,40 @@ export interface Process extends AsyncIterable<Term> {
   receive<T extends Term = Term>(options?: ReceiveOptions<T>): Promise<T>;
 
   /**
-   * Links this process to another. When either process exits, the other process gets an exit signal with its reason. If
-   * `to` does not exist, the reason is `noproc`.
+   * Links this process to another. When either process exits, the other process gets an exit signal with its
+   * reason. If `to` does not exist, the reason is `noproc`.
    */
   link(to: Pid): void;
   /** Removes a link. After this call, the other process's exit no longer affects this process. */
   unlink(from: Pid): void;
 
   /**
-   * Monitors a process. When it exits, this process gets the message `{'DOWN', Ref, process, Pid | {Name, Node},
-   * Reason}`, or `onDown` is called.
+   * Monitors a process. When it exits, this process gets the message
+   * `{'DOWN', Ref, process, Pid | {Name, Node}, Reason}`, or `onDown` is called.
    */
   monitor(target: ProcessAddress, options?: MonitorOptions): Reference;
   /** Removes a monitor. `flush` also removes its `'DOWN'` message from the mailbox. */
   demonitor(ref: Reference, options?: { readonly flush?: boolean }): void;
 
   /**
-   * Monitors a node. This process gets the message `{nodedown, Node}` when `node` disconnects or cannot be reached.
-   * Each call results in one such message.
+   * Monitors a node. This process gets the message `{nodedown, Node}` when `node` disconnects or cannot be
+   * reached. Each call results in one such message.
    */
   monitorNode(node: string | Atom): void;
   /** Reverts one {@link Process.monitorNode}. */
   demonitorNode(node: string | Atom): void;
 
-  /** Creates an alias, which is a reference that other processes can send to until you call {@link Process.unalias}. */
+  /**
+   * Creates an alias, which is a reference that other processes can send to until you call
+   * {@link Process.unalias}.
+   */
   alias(options?: AliasOptions): Reference;
   /** Deactivates an alias. @returns whether it was an active alias of this process */
   unalias(alias: Reference): boolean;
 
   /**
-   * Exits the process. Linked and monitoring processes get `reason`. Linked processes do not exit if the reason is
-   * `normal`.
+   * Exits the process. Linked and monitoring processes get `reason`. Linked processes do not exit if the
+   * reason is `normal`.
    * @default normal
    */
   exit(reason?: Term): void;

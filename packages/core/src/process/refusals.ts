@@ -14,8 +14,8 @@ const SMALL_TUPLE = 104;
 const NEWER_REFERENCE = 90;
 
 /**
- * Decides whether a decoding error is fatal for the connection. If the term is valid but exceeds our limits or comes
- * from a newer OTP release, the error is returned. The caller then drops only this message.
+ * Decides whether a decoding error is fatal for the connection. If the term is valid but exceeds our limits
+ * or comes from a newer OTP release, the error is returned. The caller then drops only this message.
  * @throws `error` if the term is invalid
  */
 export function refusalOf(error: unknown): IsthmusError {
@@ -46,8 +46,8 @@ export function isCall({ bytes, bodyStart, bodyEnd }: Signal): boolean {
 }
 
 /**
- * Returns the references near the start of a message. In a call, these include the caller's monitor. In a reply, they
- * include the reference that identifies the request.
+ * Returns the references near the start of a message. In a call, these include the caller's monitor. In a
+ * reply, they include the reference that identifies the request.
  */
 export function firstReferences({ bytes, bodyStart, bodyEnd, atomRefs }: Signal): Reference[] {
   const found: Reference[] = [];

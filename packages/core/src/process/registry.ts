@@ -42,7 +42,10 @@ export class Registry {
     return this.#processes.size;
   }
 
-  /** Finds the live process with this pid. Returns undefined for a pid from another node or with an old creation. */
+  /**
+   * Finds the live process with this pid. Returns undefined for a pid from another node or with an old
+   * creation.
+   */
   find(pid: Pid): LocalProcess | undefined {
     if (pid.node !== this.#context.self || pid.creation !== this.#context.creation) return undefined;
     return this.#processes.get(pidNumber(pid));

@@ -18,7 +18,10 @@ type Key = string | number;
 /** The local end of a relation. */
 export type Owner = Pick<LocalProcess, "number" | "relations" | "relationLost">;
 
-/** A link. It is active if `unlinking` is 0. Otherwise we have unlinked, and are waiting for the peer's acknowledgement. */
+/**
+ * A link. It is active if `unlinking` is 0. Otherwise we have unlinked, and are waiting for the peer's
+ * acknowledgement.
+ */
 export class Link {
   readonly owner: Owner;
   readonly peer: Pid;
@@ -134,7 +137,8 @@ export class NodeMonitor {
 
 /**
  * Holds all the links and monitors of local processes. Each is indexed twice, by its process (in
- * `LocalProcess.relations`) and by the other node. To keep the two indexes consistent, only this class changes them.
+ * `LocalProcess.relations`) and by the other node. To keep the two indexes consistent, only this class
+ * changes them.
  */
 export class Relations {
   readonly #context: Pick<ProcessContext, "self">;
@@ -182,7 +186,10 @@ export class Relations {
     this.#all--;
   }
 
-  /** Removes all links and monitors that involve `node`, and returns them in the order in which they were added. */
+  /**
+   * Removes all links and monitors that involve `node`, and returns them in the order in which they were
+   * added.
+   */
   dropNode(node: Atom): Relation[] {
     return this.#drop(this.#nodes.get(node));
   }

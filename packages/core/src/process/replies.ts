@@ -11,8 +11,8 @@ export interface PendingReply {
 }
 
 /**
- * The pending calls of one process. Replies usually arrive at an alias, but nodes that do not support aliases reply to the
- * pid. This class intercepts those replies.
+ * The pending calls of one process. Replies usually arrive at an alias, but nodes that do not support aliases
+ * reply to the pid. This class intercepts those replies.
  */
 export class Replies {
   readonly #references: References;
@@ -24,8 +24,8 @@ export class Replies {
   }
 
   /**
-   * Registers a pending call, which receives the reply that is tagged with `ref` or `[alias | ref]`. The call stays
-   * registered until you call {@link Replies.forget}.
+   * Registers a pending call, which receives the reply that is tagged with `ref` or `[alias | ref]`. The call
+   * stays registered until you call {@link Replies.forget}.
    */
   expect(ref: Reference, call: PendingReply): void {
     this.#expected.set(referenceNumber(ref), call);
@@ -44,7 +44,10 @@ export class Replies {
     return call !== undefined;
   }
 
-  /** Fails the call whose reply could not be delivered. @returns whether a call was waiting for the reply with this reference */
+  /**
+   * Fails the call whose reply could not be delivered.
+   * @returns whether a call was waiting for the reply with this reference
+   */
   refuse(ref: Reference, error: IsthmusError): boolean {
     const call = this.#expected.get(this.#references.number(ref));
     call?.refused(error);

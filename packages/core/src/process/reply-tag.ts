@@ -12,8 +12,8 @@ export function tagAlias(tag: Term): Reference | undefined {
 }
 
 /**
- * Returns the number of our reference in a reply's tag (`Ref` or `[alias | Ref]`), or 0 if the tag has no reference
- * from this node.
+ * Returns the number of our reference in a reply's tag (`Ref` or `[alias | Ref]`), or 0 if the tag has no
+ * reference from this node.
  */
 export function replyTagNumber(tag: Term, references: References): number {
   const ref = tag instanceof Reference ? tag : tagAlias(tag);

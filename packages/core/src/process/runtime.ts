@@ -22,8 +22,8 @@ import { Registry } from "./registry.ts";
 import { Link, Monitor, NodeMonitor, Watcher } from "./relations.ts";
 
 /**
- * The default limits for terms in messages. `maxDepth` matches the deepest nesting that `@isthmus/etf` can encode. That
- * package's `decode` has a lower default depth, to protect programs that walk terms recursively.
+ * The default limits for terms in messages. `maxDepth` matches the deepest nesting that `@isthmus/etf` can
+ * encode. That package's `decode` has a lower default depth, to protect programs that walk terms recursively.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
 
@@ -43,17 +43,17 @@ export interface ProcessLimits {
   /** The maximum number of messages that may wait for one node while it is being connected. @default 10000 */
   readonly maxQueuedPerNode: number;
   /**
-   * The maximum number of links and monitors, in both directions, between local processes and one peer. If a peer
-   * exceeds the limit, its connection is closed with `RELATION_LIMIT`. Once the total for all peers reaches ten times
-   * this setting, each peer is limited to 1% of the setting.
+   * The maximum number of links and monitors, in both directions, between local processes and one peer. If a
+   * peer exceeds the limit, its connection is closed with `RELATION_LIMIT`. Once the total for all peers
+   * reaches ten times this setting, each peer is limited to 1% of the setting.
    * @default 1000000
    */
   readonly maxRelationsPerNode: number;
   /**
-   * Limits for the terms in messages, exit reasons and arguments. A signal that exceeds these limits is refused, and
-   * the connection stays open.
-   * @default `DEFAULT_TERM_LIMITS` from `@isthmus/etf`, except that the maximum depth is 1000000 and the maximum size
-   *   of an integer is 16 MiB
+   * Limits for the terms in messages, exit reasons and arguments. A signal that exceeds these limits is
+   * refused, and the connection stays open.
+   * @default `DEFAULT_TERM_LIMITS` from `@isthmus/etf`, except that the maximum depth is 1000000 and the
+   *   maximum size of an integer is 16 MiB
    */
   readonly terms?: TermReaderOptions;
 }
@@ -79,7 +79,10 @@ interface ExitedWith {
   readonly error?: IsthmusError;
 }
 
-/** Runs the node's local processes, and decodes and delivers their signals. OTP's services are built on top of it in `calls/`. */
+/**
+ * Runs the node's local processes, and decodes and delivers their signals. OTP's services are built on top of
+ * it in `calls/`.
+ */
 export class Runtime implements ProcessHost {
   readonly context: ProcessContext;
   readonly registry: Registry;
@@ -94,7 +97,10 @@ export class Runtime implements ProcessHost {
   readonly decoding = new Set<Signal>();
   readonly #inbound: Inbound;
   readonly #limits: ProcessLimits;
-  /** One reader serves all signals. That is safe because each term is decoded completely before other code runs. */
+  /**
+   * One reader serves all signals. That is safe because each term is decoded completely before other code
+   * runs.
+   */
   readonly #reader: TermReader;
   #closed = false;
 
@@ -132,7 +138,9 @@ export class Runtime implements ProcessHost {
     return new LocalProcess(this, options);
   }
 
-  /** Sends a spawn request. `waiter` is called with the reply, or with an error if the node disconnects first. */
+  /**
+   * Sends a spawn request. `waiter` is called with the reply, or with an error if the node disconnects first.
+   */
   requestSpawn(node: Atom, request: SpawnRequest, waiter: SpawnWaiter, unsupported: () => void): void {
     this.#inbound.spawning.set(referenceNumber(request.ref), waiter);
     try {
@@ -167,8 +175,8 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Handles a signal that could not be delivered because of `error`. If the signal's term is valid, we drop only this
-   * signal, and fail any call that it belongs to.
+   * Handles a signal that could not be delivered because of `error`. If the signal's term is valid, we drop
+   * only this signal, and fail any call that it belongs to.
    * @throws `error` if the term is invalid, in which case the connection must be closed
    */
   refuse(connection: Connection, signal: Signal, error: unknown): void {
@@ -261,8 +269,8 @@ export class Runtime implements ProcessHost {
       context: { node: node.text },
     });
     for (const notify of this.#dropNode(node, error)) {
-      // A running handler may have closed the connection. In that case, defer the notification, so that other handlers
-      // are not called in the middle of the running handler.
+      // A running handler may have closed the connection. In that case, defer the notification, so that other
+      // handlers are not called in the middle of the running handler.
       if (this.running > 0) this.loop.push(notify);
       else notify();
     }
@@ -274,7 +282,10 @@ export class Runtime implements ProcessHost {
     for (const process of this.registry.processes()) process.end(SHUTDOWN);
   }
 
-  /** Delivers a message. @returns the process that received it, or undefined if it was dropped or is still being decoded */
+  /**
+   * Delivers a message.
+   * @returns the process that received it, or undefined if it was dropped or is still being decoded
+   */
   #message(connection: Connection, signal: Signal): LocalProcess | undefined {
     const { to } = signal;
     const alias = to instanceof Reference ? this.registry.aliasOf(to) : undefined;
@@ -284,7 +295,8 @@ export class Runtime implements ProcessHost {
         this.context.logger.info({ node: connection.peer.text, to: to.text }, "message to a missing process");
       return undefined;
     }
-    // A process that reads encoded messages (a `pg` scope) does not handle calls, so fail the call immediately.
+    // A process that reads encoded messages (a `pg` scope) does not handle calls, so fail the call
+    // immediately.
     if (process.encoded && isCall(signal)) {
       firstReferences(signal).some((ref) => process.endCall(ref, connection.peer, NOPROC));
       return undefined;
@@ -301,8 +313,8 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Finds the receiver of a message or an exit signal. Since OTP 28, exit signals can also be addressed to a name or an
-   * alias.
+   * Finds the receiver of a message or an exit signal. Since OTP 28, exit signals can also be addressed to a
+   * name or an alias.
    */
   #receiverOf(signal: Signal): LocalProcess | undefined {
     const to = signal.to;
@@ -354,9 +366,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time depends on the
-   * number of terms rather than the number of bytes, so a message that is mostly one binary is decoded immediately,
-   * like a small message.
+   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time
+   * depends on the number of terms rather than the number of bytes, so a message that is mostly one binary is
+   * decoded immediately, like a small message.
    */
   #needsTurns({ body, bytes, bodyStart, bodyEnd, missingBytes }: Signal): boolean {
     if (body !== undefined || missingBytes > 0 || bodyEnd - bodyStart <= LONG_TERM_BYTES) return false;
@@ -408,9 +420,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether to drop a message whose connection closed while it was being decoded. Normally we still deliver the
-   * message, because a node may send something and then disconnect. But if the node has already reconnected, the
-   * message could arrive after newer messages.
+   * Whether to drop a message whose connection closed while it was being decoded. Normally we still deliver
+   * the message, because a node may send something and then disconnect. But if the node has already
+   * reconnected, the message could arrive after newer messages.
    */
   #isStale({ peer }: Connection): boolean {
     return this.#closed || this.context.connection(peer) !== undefined;
@@ -448,7 +460,9 @@ export class Runtime implements ProcessHost {
     );
   }
 
-  /** Returns the receiving pid after checking that it has this node's name. The pid may have an old creation. */
+  /**
+   * Returns the receiving pid after checking that it has this node's name. The pid may have an old creation.
+   */
   #checkLocal(signal: Signal): Pid {
     const to = signal.to as Pid;
     if (to.node !== this.context.self)
@@ -471,8 +485,8 @@ export class Runtime implements ProcessHost {
 
   #dropNode(node: Atom, error: IsthmusError): (() => void)[] {
     const lost = this.registry.relations.dropNode(node);
-    // Notify about links first, because a broken link may end its process. Monitors come next, and `nodedown` comes
-    // last.
+    // Notify about links first, because a broken link may end its process. Monitors come next, and `nodedown`
+    // comes last.
     const notifications = [Link, Monitor, Watcher, NodeMonitor]
       .flatMap((kind) => lost.filter((relation) => relation instanceof kind))
       .map((relation) => relation.owner.relationLost(relation, error));
@@ -486,8 +500,8 @@ export class Runtime implements ProcessHost {
 }
 
 /**
- * Whether an encoded term consists mostly of binaries. Binaries are decoded without copying, so their size does not
- * affect the decoding time.
+ * Whether an encoded term consists mostly of binaries. Binaries are decoded without copying, so their size
+ * does not affect the decoding time.
  */
 function isMostlyBinaries(bytes: Buffer, start: number, end: number): boolean {
   let left = LONG_TERM_BYTES / 16;

@@ -39,8 +39,8 @@ function contexts(): ContextManager | undefined {
 let label: Tuple | undefined;
 
 /**
- * Runs `send`. If the program has an active OpenTelemetry span, the span is attached to the messages and spawn requests
- * that `send` sends synchronously.
+ * Runs `send`. If the program has an active OpenTelemetry span, the span is attached to the messages and
+ * spawn requests that `send` sends synchronously.
  */
 export function withActiveSpan<T>(send: () => T): T {
   const span = contexts()?.active().getValue(SPAN) as { spanContext(): SpanContext } | undefined;
@@ -69,8 +69,8 @@ export function hasSpans(): boolean {
 }
 
 /**
- * Runs a handler with the sender's span as the active span. If the sender has no span, the handler runs without one. It
- * would otherwise inherit the span in which the socket was opened.
+ * Runs a handler with the sender's span as the active span. If the sender has no span, the handler runs
+ * without one. It would otherwise inherit the span in which the socket was opened.
  * @param serials how far the signal advances the token's serial. A BEAM counts a spawn request twice.
  */
 export function withSpanOf(token: Term | undefined, run: () => void, serials = 1): void {
@@ -87,9 +87,10 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 /**
  * Returns the sender's span, or undefined if the token may belong to an unrelated span.
  *
- * A BEAM process keeps a token that it has received, and passes it on with unrelated messages. So we use the label only
- * if the sender created the token. A new token has the serial 1 (or 2 in a spawn request) and the previous serial 0.
- * The previous serial alone is not proof, because it is also 0 after a process saves and restores a received token.
+ * A BEAM process keeps a token that it has received, and passes it on with unrelated messages. So we use the
+ * label only if the sender created the token. A new token has the serial 1 (or 2 in a spawn request) and the
+ * previous serial 0. The previous serial alone is not proof, because it is also 0 after a process saves and
+ * restores a received token.
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];

@@ -1,6 +1,7 @@
 /**
- * Keeps users' data out of errors. Errors end up in logs and HTTP responses, while the terms in them may hold passwords or
- * personal data. So an error shows only the shape of a term: its atoms, struct names and containers.
+ * Keeps users' data out of errors. Errors end up in logs and HTTP responses, while the terms in them may hold
+ * passwords or personal data. So an error shows only the shape of a term: its atoms, struct names and
+ * containers.
  */
 import { Atom, atom, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { isBytes } from "@isthmus/etf/internal";
@@ -11,35 +12,40 @@ const CHANGESET = atom("Elixir.Ecto.Changeset");
 const ERRORS = atom("errors");
 const CHANGES = atom("changes");
 /**
- * Limits on how much of an `Ecto.Changeset`'s errors is printed. The changeset comes from another node, and can have
- * any size.
+ * Limits on how much of an `Ecto.Changeset`'s errors is printed. The changeset comes from another node, and
+ * can have any size.
  */
 const MAX_ERRORS = 20;
 const MAX_NESTING = 5;
 const MAX_ERROR_LENGTH = 120;
 
-/** Returns the placeholder that an error shows instead of a string or number, or undefined if the term can be shown. */
+/**
+ * Returns the placeholder that an error shows instead of a string or number, or undefined if the term can be
+ * shown.
+ */
 export function placeholder(term: Term): string | undefined {
   const kind = kindOf(term);
   if (kind === "binary") return "<string>";
   if (kind === "integer" || kind === "float" || kind === "bitstring") return `<${kind}>`;
-  // Replace a charlist with one placeholder, because a placeholder for each character would reveal its length.
+  // Replace a charlist with one placeholder, because a placeholder for each character would reveal its
+  // length.
   return Array.isArray(term) && term.length > 0 && term.every(Number.isInteger)
     ? "[<integer>, ...]"
     : undefined;
 }
 
 /**
- * Whether a term is `{js_error, Message}`, the exit reason for a JavaScript exception. A developer wrote that message, so we
- * show it.
+ * Whether a term is `{js_error, Message}`, the exit reason for a JavaScript exception. A developer wrote that
+ * message, so we show it.
  */
 export function isJsError(term: Term): boolean {
   return term instanceof Tuple && term.size === 2 && term.elements[0] === JS_ERROR;
 }
 
 /**
- * Builds the `context` of an error that carries terms. A term that is not an atom may hold user data, so its property
- * is not enumerable. Code can still read the property, but `JSON.stringify`, `util.inspect` and loggers leave it out.
+ * Builds the `context` of an error that carries terms. A term that is not an atom may hold user data, so its
+ * property is not enumerable. Code can still read the property, but `JSON.stringify`, `util.inspect` and
+ * loggers leave it out.
  */
 export function contextWith(
   terms: Readonly<Record<string, unknown>>,
@@ -59,15 +65,16 @@ export function isChangeset(term: Term): term is TermMap {
 }
 
 /**
- * Lists the errors of an `Ecto.Changeset` and its nested changesets, such as `email can't be blank` or `lines[1].count is
- * invalid`.
+ * Lists the errors of an `Ecto.Changeset` and its nested changesets, such as `email can't be blank` or
+ * `lines[1].count is invalid`.
  */
 export function changesetErrors(changeset: TermMap, path = "", found: string[] = [], depth = 0): string[] {
   for (const [field, error] of pairsOf(changeset.get(ERRORS))) {
     if (found.length >= MAX_ERRORS) break;
     const [message, options] = error instanceof Tuple ? error.elements : [];
     const values = new Map(pairsOf(options).map(([name, value]) => [name.text, value]));
-    // Fill in only `count` and `number`, as in "should be at least %{count} character(s)". Other values could be user data.
+    // Fill in only `count` and `number`, as in "should be at least %{count} character(s)". Other values could
+    // be user data.
     const text = textOf(message).replaceAll(
       /%\{(count|number)\}/g,
       (all, name) => `${values.get(name) ?? all}`,

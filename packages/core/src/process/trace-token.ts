@@ -1,9 +1,9 @@
 import { type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 
 /**
- * The `seq_trace` token of a process, `{Flags, Label, Serial, From, LastSerial}`. The process adopts the token of each
- * message that it receives, and attaches it to the messages that it sends. A message without a token clears the
- * process's token.
+ * The `seq_trace` token of a process, `{Flags, Label, Serial, From, LastSerial}`. The process adopts the
+ * token of each message that it receives, and attaches it to the messages that it sends. A message without a
+ * token clears the process's token.
  */
 export class TraceToken {
   #token: Tuple | undefined;
@@ -14,7 +14,10 @@ export class TraceToken {
     return this.#token;
   }
 
-  /** Adopts the token of a received message, or a token that the application sets. Passing undefined clears the token. */
+  /**
+   * Adopts the token of a received message, or a token that the application sets. Passing undefined clears
+   * the token.
+   */
   received(token: Term | undefined): void {
     const [flags, , serial] = token instanceof Tuple && token.size === 5 ? token.elements : [];
     if (typeof flags !== "number" || typeof serial !== "number") {

@@ -4,7 +4,10 @@ import { eachOtp } from "../../../../test/support/peers.ts";
 import { EventManagers } from "../../src/calls/gen-event.ts";
 import { BEAM, type BeamPair, JS, startBeamPair } from "./beam-pair.ts";
 
-/** A gen_statem for a door with a code lock, which answers some calls late. stdlib has none that we could call instead. */
+/**
+ * A gen_statem for a door with a code lock, which answers some calls late. stdlib has none that we could call
+ * instead.
+ */
 const DOOR = `
   -module(door).
   -export([init/1, callback_mode/0, handle_event/4]).

@@ -65,7 +65,8 @@ class Random {
       () => this.float(),
       () => Buffer.from(this.one(["", "hello world", "Zoë", "tab\there"])),
       () => chars("some text é").slice(0, this.below(12)),
-      // Never generate a printable string here, because what counts as printable beyond Latin-1 depends on the BEAM's `+pc` flag.
+      // Never generate a printable string here, because what counts as printable beyond Latin-1 depends on
+      // the BEAM's `+pc` flag.
       () => Buffer.from([0, ...this.many(40, () => this.below(256))]),
       () => new BitString(Buffer.from([this.below(256), 128]), 1 + this.below(7)),
     ];

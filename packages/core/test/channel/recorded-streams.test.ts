@@ -4,7 +4,8 @@ import { TermCopier } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
 import { FrameReader } from "../../src/channel/index.ts";
 
-// Traffic between real nodes, recorded by a proxy: OTP 25 to 29 and one of OTP 23, visible and hidden, with atom caches and fragments.
+// Traffic between real nodes, recorded by a proxy: OTP 25 to 29 and one of OTP 23, visible and hidden, with
+// atom caches and fragments.
 const folder = new URL("../../../../test/vectors/streams/", import.meta.url);
 
 interface Frame {

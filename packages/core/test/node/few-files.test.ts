@@ -10,7 +10,10 @@ import { startNode } from "../../src/node/node.ts";
 
 const LOADER = new URL("../../../../test/discovery/typescript.mjs", import.meta.url);
 
-/** A node that can open only five more files. It prints its warnings, and the result of connecting to another node. */
+/**
+ * A node that can open only five more files. It prints its warnings, and the result of connecting to another
+ * node.
+ */
 const PROGRAM = `
   import { closeSync, openSync } from "node:fs";
   import { staticResolver } from "@isthmus/epmd-client";

@@ -13,8 +13,9 @@ export interface UnitNode extends PgNode {
 }
 
 /**
- * Makes each step of sliced work take 10 µs until the test ends. With the real clock, a short pause of the process can end
- * a slice after any step. The scope then merges changes or sends them later, but these tests expect exact messages.
+ * Makes each step of sliced work take 10 µs until the test ends. With the real clock, a short pause of the
+ * process can end a slice after any step. The scope then merges changes or sends them later, but these tests
+ * expect exact messages.
  */
 function useSteadyClock(): void {
   let now = performance.now();

@@ -46,7 +46,8 @@ describe("messages to a scope process of OTP 25 to 28", () => {
     const member = left.table.spawn();
     pg.join(A, member);
     await say(tuple(atom("discover"), peer));
-    // A long announcement takes several turns of the event loop. Replace the connection in the middle of this one.
+    // A long announcement takes several turns of the event loop. Replace the connection in the middle of this
+    // one.
     hides.mockImplementationOnce(() => {
       network.disconnect(LEFT, RIGHT);
       network.connect(LEFT, RIGHT);

@@ -10,7 +10,9 @@ export const RECORDED_COOKIE = "vectorcookie";
 export interface Recording {
   readonly name: string;
   readonly frames: readonly { readonly from: "initiator" | "acceptor"; readonly bytes: Buffer }[];
-  /** First payload that the acceptor sends on the channel, with its 4-byte length; empty when there is none. */
+  /**
+   * First payload that the acceptor sends on the channel, with its 4-byte length; empty when there is none.
+   */
   readonly afterwards: Buffer;
 }
 

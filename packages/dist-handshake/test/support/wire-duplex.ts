@@ -1,6 +1,9 @@
 import { Duplex } from "node:stream";
 
-/** A stream whose other end is the test. `give` feeds it incoming bytes, and `sent` has the bytes written to it. */
+/**
+ * A stream whose other end is the test. `give` feeds it incoming bytes, and `sent` has the bytes written to
+ * it.
+ */
 export class WireDuplex extends Duplex {
   readonly sent: Buffer[] = [];
   ended = false;

@@ -125,7 +125,10 @@ const LOOP = `(fun Loop() -> case io:get_line("") of
     io:format("~n=> ~0tp~n", [Value]), Loop();
   _ -> halt() end end)().`;
 
-/** A real Erlang node that registers with the epmd on `epmdPort`. It exits when its stdin closes at the end of the test. */
+/**
+ * A real Erlang node that registers with the epmd on `epmdPort`. It exits when its stdin closes at the end of
+ * the test.
+ */
 export class RealNode {
   readonly name: string;
   readonly #process: ChildProcess;
@@ -210,7 +213,10 @@ export class RealNode {
 /** What `erl_call` needs to reach a {@link RealNode}. */
 export const erlCallCookie: readonly string[] = ["-c", COOKIE];
 
-/** Our environment, without the variables that would redirect programs to another epmd or change their arguments. */
+/**
+ * Our environment, without the variables that would redirect programs to another epmd or change their
+ * arguments.
+ */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(ERL|EPMD)_/.test(name)));
 }

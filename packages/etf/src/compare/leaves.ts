@@ -1,4 +1,5 @@
-// Compares the terms that contain no other terms, such as numbers, atoms, binaries and pids. `order.ts` handles containers.
+// Compares the terms that contain no other terms, such as numbers, atoms, binaries and pids. `order.ts`
+// handles containers.
 
 import { bytesOfText, compareBytes } from "#platform";
 import type { Atom } from "../terms/atom.ts";
@@ -10,8 +11,8 @@ import type { BitString, Float } from "../terms/scalars.ts";
 export type Numeric = number | bigint | Float;
 
 /**
- * Compares two numbers by value, without rounding. With `exact`, it uses the order of map keys, in which every integer
- * is less than every float, and `-0.0` is less than `0.0`.
+ * Compares two numbers by value, without rounding. With `exact`, it uses the order of map keys, in which
+ * every integer is less than every float, and `-0.0` is less than `0.0`.
  */
 export function compareNumbers(a: Numeric, b: Numeric, exact: boolean): number {
   const x = typeof a === "object" ? a.value : a;
@@ -53,7 +54,9 @@ export function compareAtoms(a: Atom | boolean, b: Atom | boolean): number {
     : compareText(typeof a === "boolean" ? `${a}` : a.text, typeof b === "boolean" ? `${b}` : b.text);
 }
 
-/** Compares two bit strings bit by bit. A bit string sorts before any longer bit string that starts with it. */
+/**
+ * Compares two bit strings bit by bit. A bit string sorts before any longer bit string that starts with it.
+ */
 export function compareBits(a: Uint8Array | BitString | string, b: Uint8Array | BitString | string): number {
   const x = bytesOf(a);
   const y = bytesOf(b);
@@ -93,8 +96,8 @@ export function comparePorts(a: Port, b: Port): number {
 }
 
 /**
- * Compares two references word by word, starting with the last word. A missing word counts as 0, as it does on a BEAM,
- * even for `=:=`.
+ * Compares two references word by word, starting with the last word. A missing word counts as 0, as it does
+ * on a BEAM, even for `=:=`.
  */
 export function compareReferences(a: Reference, b: Reference): number {
   const nodes = compareNodes(a, b);

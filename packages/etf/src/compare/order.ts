@@ -1,4 +1,5 @@
-// Erlang's term order. Nested terms are compared with an explicit stack, so deep nesting cannot overflow the call stack.
+// Erlang's term order. Nested terms are compared with an explicit stack, so deep nesting cannot overflow the
+// call stack.
 
 import { compareBytes } from "#platform";
 import { etfError } from "../errors.ts";
@@ -54,7 +55,8 @@ interface Rows {
 }
 
 /**
- * Compares two terms in Erlang's term order (`<`, `==`). Numbers are compared by value, so `1` and `1.0` are equal.
+ * Compares two terms in Erlang's term order (`<`, `==`). Numbers are compared by value, so `1` and `1.0` are
+ * equal.
  * @returns a negative number, zero or a positive number, as `Array.prototype.sort` expects
  * @throws IsthmusError `ETF_UNREPRESENTABLE` for a value that is not a term
  */
@@ -63,8 +65,8 @@ export function compareTerms(a: Term, b: Term): number {
 }
 
 /**
- * Compares two terms in the order of map keys. This is like {@link compareTerms}, except that integers sort before
- * floats, so only terms that are `=:=` compare as equal. `-0.0` and `0.0` are different, as in OTP 27.
+ * Compares two terms in the order of map keys. This is like {@link compareTerms}, except that integers sort
+ * before floats, so only terms that are `=:=` compare as equal. `-0.0` and `0.0` are different, as in OTP 27.
  * @throws IsthmusError `ETF_UNREPRESENTABLE` for a value that is not a term
  */
 export function compareTermsExact(a: Term, b: Term): number {
@@ -152,9 +154,9 @@ function listRows(
   const y = elementsOf(b);
   const restX = x.length > y.length ? LIST : tailOf(a);
   const restY = y.length > x.length ? LIST : tailOf(b);
-  // The entry that is pushed last is compared first, so the elements are compared before the rest of each list. At most
-  // one list has elements left over. Those elements are compared with the other list's tail, where only the type
-  // matters, so the placeholder `LIST` stands in for them.
+  // The entry that is pushed last is compared first, so the elements are compared before the rest of each
+  // list. At most one list has elements left over. Those elements are compared with the other list's tail,
+  // where only the type matters, so the placeholder `LIST` stands in for them.
   stack.push({ a: [restX], b: [restY], next: 0, length: 1, exact });
   stack.push({ a: x, b: y, next: 0, length: Math.min(x.length, y.length), exact });
   return 0;
@@ -172,8 +174,8 @@ function tailOf(list: readonly Term[] | ImproperList): Term {
 }
 
 /**
- * Compares two maps by size, then by their sorted keys, and then by their values. Keys are always compared exactly
- * (`=:=`).
+ * Compares two maps by size, then by their sorted keys, and then by their values. Keys are always compared
+ * exactly (`=:=`).
  */
 function mapRows(
   a: ReadonlyMap<Term, Term>,
@@ -209,7 +211,10 @@ export function sortKeys(flat: readonly Term[]): readonly number[] {
   return order.sort((a, b) => compareTermsExact(flat[a] as Term, flat[b] as Term));
 }
 
-/** Compares the code of two funs, and then their captured values. Like a BEAM, it ignores which process created them. */
+/**
+ * Compares the code of two funs, and then their captured values. Like a BEAM, it ignores which process
+ * created them.
+ */
 function funRows(a: Fun, b: Fun, exact: boolean, stack: Rows[]): number {
   return (
     compareText(a.module.text, b.module.text) ||

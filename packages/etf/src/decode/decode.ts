@@ -7,7 +7,10 @@ import { TermReader, type TermReaderOptions } from "./term-reader.ts";
 
 /** The limits for decoding, and options for input that is normally rejected. */
 export interface DecodeOptions extends TermReaderOptions {
-  /** Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default this tag is rejected. */
+  /**
+   * Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default this tag is
+   * rejected.
+   */
   readonly local?: boolean;
   /** The atoms that ATOM_CACHE_REF refers to. */
   readonly atomRefs?: readonly Atom[];

@@ -70,7 +70,10 @@ export function inflateTerm(
 
 const ADLER_MODULUS = 65_521;
 
-/** The application's function does not say where the zlib data ends, so we look for the Adler-32 checksum that ends it. */
+/**
+ * The application's function does not say where the zlib data ends, so we look for the Adler-32 checksum that
+ * ends it.
+ */
 function inflateWith(inflate: Inflate, data: Buffer): { readonly bytes: Buffer; readonly used: number } {
   const plain = inflate(data);
   let low = 1;

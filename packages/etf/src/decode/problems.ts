@@ -1,7 +1,8 @@
 import { errorAt } from "../errors.ts";
 import type { TermLimits } from "../limits.ts";
 
-// The errors that the decoder and the copier throw for invalid input. `at` is the index of the offending byte.
+// The errors that the decoder and the copier throw for invalid input. `at` is the index of the offending
+// byte.
 
 export function malformed(message: string, at: number): Error {
   return errorAt("ETF_MALFORMED", message, at);

@@ -2,22 +2,23 @@ import { type Atom, atomText, internWeakly } from "../terms/atom.ts";
 import { invalidAtom } from "./problems.ts";
 
 /**
- * The number of slots in the cache, which must be a power of two. Each slot has `WIDTH` bytes, for a length byte and up
- * to 63 bytes of text, so the cache takes 128 KiB.
+ * The number of slots in the cache, which must be a power of two. Each slot has `WIDTH` bytes, for a length
+ * byte and up to 63 bytes of text, so the cache takes 128 KiB.
  */
 const SLOTS = 2048;
 const WIDTH = 64;
 
 /**
- * A cache of recently read atoms. It is keyed by the atom's bytes, so a hit does not have to create a string. Each atom
- * has two possible slots, and a new atom goes into the first slot. A peer that floods the cache can cause nothing worse
- * than cache misses.
+ * A cache of recently read atoms. It is keyed by the atom's bytes, so a hit does not have to create a string.
+ * Each atom has two possible slots, and a new atom goes into the first slot. A peer that floods the cache can
+ * cause nothing worse than cache misses.
  */
 const texts = new Uint8Array(SLOTS * WIDTH);
 const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
 
 /**
- * Returns the atom whose text is `bytes[start, start + length)`, in Latin-1 or UTF-8. The caller must check the bounds.
+ * Returns the atom whose text is `bytes[start, start + length)`, in Latin-1 or UTF-8. The caller must check
+ * the bounds.
  * @throws IsthmusError `ETF_ATOM_INVALID`
  */
 export function atomFromBytes(bytes: Buffer, start: number, length: number, latin1: boolean): Atom {
@@ -25,8 +26,8 @@ export function atomFromBytes(bytes: Buffer, start: number, length: number, lati
   const end = start + length;
   // The cache holds UTF-8, so a Latin-1 atom can use it only if the atom is pure ASCII.
   if (latin1 && !isAscii(bytes, start, end)) return newAtom(bytes, start, length, latin1);
-  // Hash only the first and last four bytes of a longer atom. Collisions are harmless, because `isAt` compares all the
-  // bytes.
+  // Hash only the first and last four bytes of a longer atom. Collisions are harmless, because `isAt`
+  // compares all the bytes.
   const head = length > 8 ? start + 4 : end;
   let hash = length;
   for (let i = start; i < head; i++) hash = (Math.imul(hash, 31) + (bytes[i] as number)) | 0;

@@ -1,7 +1,7 @@
 // The decoder for the external term format.
 //
-// This file is long because the decoder is a single loop over the tags. A function call for each term would cost as much as
-// decoding a small term.
+// This file is long because the decoder is a single loop over the tags. A function call for each term would
+// cost as much as decoding a small term.
 import { allocate, BufferView, copyOf } from "#platform";
 import { truncatedAt } from "../errors.ts";
 import { completeLimits, type TermLimits } from "../limits.ts";
@@ -33,19 +33,19 @@ import { atomFromBytes } from "./recent-atoms.ts";
 /** The limits for decoding, and whether binaries are copied. */
 export interface TermReaderOptions extends Partial<TermLimits> {
   /**
-   * Whether to copy binaries out of the input. By default a decoded binary is a view of the input, so it keeps the
-   * whole input in memory and changes if the input is overwritten.
+   * Whether to copy binaries out of the input. By default a decoded binary is a view of the input, so it
+   * keeps the whole input in memory and changes if the input is overwritten.
    */
   readonly copy?: boolean;
   /**
-   * Whether to reject a map with duplicate keys. The check can be slow when the keys contain maps, so turn it off if
-   * you do not use the maps in the term.
+   * Whether to reject a map with duplicate keys. The check can be slow when the keys contain maps, so turn it
+   * off if you do not use the maps in the term.
    * @default true
    */
   readonly checkKeys?: boolean;
   /**
-   * Decompresses zlib data, such as `inflate` from pako or `unzlibSync` from fflate. A browser needs this to decode a
-   * compressed term. `maxInflatedBytes` then limits only the size that the term declares.
+   * Decompresses zlib data, such as `inflate` from pako or `unzlibSync` from fflate. A browser needs this to
+   * decode a compressed term. `maxInflatedBytes` then limits only the size that the term declares.
    * @default `node:zlib`
    */
   readonly inflate?: Inflate | undefined;
@@ -160,9 +160,9 @@ export class TermReader {
 
   /**
    * Decodes the next term, which may be compressed (tag 80). The term must not start with a version byte.
-   * @throws IsthmusError `ETF_TRUNCATED`, `ETF_TAG_UNKNOWN`, `ETF_MALFORMED`, `ETF_ATOM_INVALID`, `ETF_DUPLICATE_KEY`,
-   * `ETF_UNEXPECTED_TERM`, `ETF_COMPRESSED_INVALID`, `ETF_DEPTH_LIMIT`, `ETF_ELEMENTS_LIMIT`, `ETF_BIGNUM_LIMIT`,
-   * `ETF_INFLATED_LIMIT`
+   * @throws IsthmusError `ETF_TRUNCATED`, `ETF_TAG_UNKNOWN`, `ETF_MALFORMED`, `ETF_ATOM_INVALID`,
+   * `ETF_DUPLICATE_KEY`, `ETF_UNEXPECTED_TERM`, `ETF_COMPRESSED_INVALID`, `ETF_DEPTH_LIMIT`,
+   * `ETF_ELEMENTS_LIMIT`, `ETF_BIGNUM_LIMIT`, `ETF_INFLATED_LIMIT`
    */
   term(): Term {
     // An earlier call that threw may have left entries behind.
@@ -174,8 +174,8 @@ export class TermReader {
   }
 
   /**
-   * Decodes the next part of a term. Decoding a huge term in parts lets other code run in between. Nothing else may use
-   * the reader until the term is complete.
+   * Decodes the next part of a term. Decoding a huge term in parts lets other code run in between. Nothing
+   * else may use the reader until the term is complete.
    * @param terms the maximum number of subterms to decode in this call
    * @returns the term, or undefined if it is not complete yet
    * @throws IsthmusError the same errors as {@link TermReader.term}
@@ -420,7 +420,8 @@ export class TermReader {
           continue;
         }
       }
-      // Add the value to its container. If that fills the container, add the container to its own parent, and so on.
+      // Add the value to its container. If that fills the container, add the container to its own parent, and
+      // so on.
       for (;;) {
         if (depth === 0) {
           this.offset = at;
@@ -456,8 +457,8 @@ export class TermReader {
               budget -= more;
               size += more;
               if (more > 0) continue next;
-              // The tail is a LIST_EXT with no elements, so another tail follows. Put the last element back into
-              // `value`, so that the loop completes the list again and reads that tail.
+              // The tail is a LIST_EXT with no elements, so another tail follows. Put the last element back
+              // into `value`, so that the loop completes the list again and reads that tail.
               filled--;
               value = target.pop() as Term;
               size = filled + 1;
@@ -508,7 +509,10 @@ export class TermReader {
     return this.atomAt(this.offset);
   }
 
-  /** Decodes a pid. @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not a pid, and the errors of `term` */
+  /**
+   * Decodes a pid.
+   * @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not a pid, and the errors of `term`
+   */
   pid(): Pid {
     const at = this.offset;
     const tag = this.#tag(at);
@@ -722,8 +726,8 @@ export class TermReader {
   #funHead(start: number): FunFields {
     const bytes = this.bytes;
     const at = start + 1;
-    // The fields are size (4 bytes), arity (1), uniq (16), index (4) and the number of captured values (4). We ignore
-    // the size, as a BEAM does.
+    // The fields are size (4 bytes), arity (1), uniq (16), index (4) and the number of captured values (4).
+    // We ignore the size, as a BEAM does.
     if (this.end - at < 29) throw truncatedAt(this.end);
     const free = readU32(bytes, at + 25);
     const module = this.atomAt(at + 29);
@@ -773,7 +777,10 @@ export class TermReader {
   }
 }
 
-/** If the class named itself in a private method, the compiler would emit code that keeps a bundler from dropping it. */
+/**
+ * If the class named itself in a private method, the compiler would emit code that keeps a bundler from
+ * dropping it.
+ */
 function newReader(options: TermReaderOptions): TermReader {
   return new TermReader(options);
 }

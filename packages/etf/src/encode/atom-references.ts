@@ -1,13 +1,16 @@
 import type { Atom } from "../terms/atom.ts";
 
-/** The maximum number of atoms in a distribution header (erts `external.h`: ERTS_MAX_INTERNAL_ATOM_CACHE_ENTRIES). */
+/**
+ * The maximum number of atoms in a distribution header (erts `external.h`:
+ * ERTS_MAX_INTERNAL_ATOM_CACHE_ENTRIES).
+ */
 const MAX_ATOMS = 255;
 /** The number of slots in the hash table. It must be a power of two. */
 const SLOTS = 512;
 /**
- * The largest value of the message counter. A hash table slot holds an atom's index in its lowest eight bits, and the
- * counter in the other bits. A slot whose counter belongs to an earlier message counts as free, so the table need not
- * be cleared between messages.
+ * The largest value of the message counter. A hash table slot holds an atom's index in its lowest eight bits,
+ * and the counter in the other bits. A slot whose counter belongs to an earlier message counts as free, so
+ * the table need not be cleared between messages.
  */
 const MAX_COUNTER = 2 ** 23 - 1;
 
@@ -40,8 +43,8 @@ export class AtomReferences {
   }
 
   /**
-   * Returns the index of the atom `a`, assigning an index if the atom has none yet. Returns -1 if the header is full,
-   * in which case the atom must be written out in full.
+   * Returns the index of the atom `a`, assigning an index if the atom has none yet. Returns -1 if the header
+   * is full, in which case the atom must be written out in full.
    */
   refer(a: Atom): number {
     const slots = this.#slots;

@@ -12,14 +12,15 @@ export interface EncodeOptions {
    */
   readonly compressed?: boolean | number;
   /**
-   * Compresses to the zlib format, such as `deflate` from pako or `zlibSync` from fflate. A browser needs this for
-   * `compressed`. The default is `node:zlib`.
+   * Compresses to the zlib format, such as `deflate` from pako or `zlibSync` from fflate. A browser needs
+   * this for `compressed`. The default is `node:zlib`.
    */
   // biome-ignore lint/suspicious/noExplicitAny: each library has its own type for the levels 1 to 9
   readonly deflate?: ((bytes: Uint8Array, options: { level: any }) => Uint8Array) | undefined;
   /**
-   * Writes the same format as `term_to_binary/1` in the given OTP release. OTP 25 and older use Latin-1 atoms and the
-   * short port format where possible. Every release can read the old and the new format. The default is the new format.
+   * Writes the same format as `term_to_binary/1` in the given OTP release. OTP 25 and older use Latin-1 atoms
+   * and the short port format where possible. Every release can read the old and the new format. The default
+   * is the new format.
    */
   readonly otpRelease?: number;
   /** The maximum nesting depth. A deeper term fails with `ETF_DEPTH_LIMIT`. The default is 1,000,000. */
@@ -42,8 +43,9 @@ let shared: TermWriter | undefined;
 let pinned: Buffer | undefined;
 
 /**
- * Encodes a term as `term_to_binary` does. The result starts with the version byte 131. Like any small `Buffer` in
- * Node.js, a small result may share memory that cannot be transferred to another thread, so post it without a transfer list.
+ * Encodes a term as `term_to_binary` does. The result starts with the version byte 131. Like any small
+ * `Buffer` in Node.js, a small result may share memory that cannot be transferred to another thread, so post
+ * it without a transfer list.
  * @throws IsthmusError the codes of {@link TermWriter.term}
  */
 export function encode(term: Term, options?: EncodeOptions): Buffer {
@@ -51,7 +53,8 @@ export function encode(term: Term, options?: EncodeOptions): Buffer {
   if (options?.otpRelease !== undefined || options?.maxDepth !== undefined) {
     return finish(new TermWriter(writerOptions(options)), term, options);
   }
-  // Remove the shared writer from its variable while we use it, because a getter in the term could call `encode` again.
+  // Remove the shared writer from its variable while we use it, because a getter in the term could call
+  // `encode` again.
   const writer = shared ?? new TermWriter({ slabBytes: SHARED_BYTES });
   shared = undefined;
   const bytes = finish(writer, term, options);

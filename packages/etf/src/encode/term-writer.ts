@@ -1,7 +1,7 @@
 // The encoder for the external term format, and the buffer that it writes to.
 //
-// This file is long because the encoder and the buffer are a single class. Splitting them would need a function call
-// for each byte, which costs more than writing the byte.
+// This file is long because the encoder and the buffer are a single class. Splitting them would need a
+// function call for each byte, which costs more than writing the byte.
 import { allocate, BufferView, bytesOfText, concat, utf8Length, writeUtf8 } from "#platform";
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
@@ -31,26 +31,27 @@ export interface TermWriterOptions {
    */
   readonly latin1Atoms?: boolean;
   /**
-   * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. A node without the V4_NC flag cannot
-   * read ports in the newer format.
+   * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. A node without the V4_NC flag
+   * cannot read ports in the newer format.
    */
   readonly shortPorts?: boolean;
   /**
-   * Binaries and byte ranges of this size or more are attached to the output by reference instead of being copied.
-   * {@link TermWriter.takeParts} returns the original bytes, so do not change them until the output has been sent. By
-   * default everything is copied.
+   * Binaries and byte ranges of this size or more are attached to the output by reference instead of being
+   * copied. {@link TermWriter.takeParts} returns the original bytes, so do not change them until the output
+   * has been sent. By default everything is copied.
    */
   readonly attachBytes?: number;
   /**
-   * Lets the caller free large copies early. With {@link TermWriter.copiesBinaries}, a large binary is copied into its own
-   * buffer instead of the slab, and that buffer is passed to this function. The caller can free it once the output has been
-   * sent.
+   * Lets the caller free large copies early. With {@link TermWriter.copiesBinaries}, a large binary is copied
+   * into its own buffer instead of the slab, and that buffer is passed to this function. The caller can free
+   * it once the output has been sent.
    * @internal
    */
   readonly onLargeCopy?: (copy: Buffer) => void;
   /**
-   * Asked before a large binary is copied for `onLargeCopy`. If it returns true, the binary is borrowed instead. Before the binary can
-   * change, the caller must then either send the output or call {@link TermWriter.copyBorrowed}.
+   * Asked before a large binary is copied for `onLargeCopy`. If it returns true, the binary is borrowed
+   * instead. Before the binary can change, the caller must then either send the output or call
+   * {@link TermWriter.copyBorrowed}.
    * @internal
    */
   readonly mayBorrow?: () => boolean;
@@ -66,11 +67,14 @@ interface Attachment {
 }
 
 const DEFAULT_SLAB_BYTES = 64 * 1024;
-/** A slab larger than this is not reused, so that a connection does not hold on to a lot of memory after a burst. */
+/**
+ * A slab larger than this is not reused, so that a connection does not hold on to a lot of memory after a
+ * burst.
+ */
 const MAX_REUSED_BYTES = 256 * 1024;
 /**
- * The smallest binary for which {@link TermWriterOptions.onLargeCopy} is called. Freeing a smaller copy early costs more
- * than it saves.
+ * The smallest binary for which {@link TermWriterOptions.onLargeCopy} is called. Freeing a smaller copy early
+ * costs more than it saves.
  */
 const LARGE_COPY_BYTES = 128 * 1024;
 const DEFAULT_MAX_DEPTH = 1_000_000;
@@ -81,15 +85,15 @@ const SMALL_BIG_LIMIT = 1n << 2040n;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const MIN_SAFE = -MAX_SAFE;
 /**
- * Byte ranges up to this length are copied in a loop. `TypedArray.set` would need a view of the range, and creating a
- * view costs as much as copying 130 bytes.
+ * Byte ranges up to this length are copied in a loop. `TypedArray.set` would need a view of the range, and
+ * creating a view costs as much as copying 130 bytes.
  */
 const LOOP_COPY_BYTES = 128;
 /** From this length on, it is faster to copy 32-bit words than single bytes. */
 const WORD_COPY_BYTES = 16;
 /**
- * The largest source buffer that is copied in 32-bit words. Copying words needs a DataView of the source, and the
- * writer caches that view. With a larger source, the cached view would keep too much memory alive.
+ * The largest source buffer that is copied in 32-bit words. Copying words needs a DataView of the source, and
+ * the writer caches that view. With a larger source, the cached view would keep too much memory alive.
  */
 const MAX_VIEWED_BYTES = 64 * 1024;
 /** Binaries up to this length are copied in a loop, which is as fast as `TypedArray.set` for so few bytes. */
@@ -99,7 +103,10 @@ const LOOP_STRING_LENGTH = 32;
 
 const NO_WORDS = new DataView(new ArrayBuffer(0));
 
-/** Markers for what to write after a container's last element. They are objects because V8 compares objects fastest. */
+/**
+ * Markers for what to write after a container's last element. They are objects because V8 compares objects
+ * fastest.
+ */
 const NOTHING: readonly Term[] = [];
 const NIL: readonly Term[] = [];
 /** Marks that a fun's size field must be filled in once its captured values have been written. */
@@ -143,8 +150,8 @@ class Container {
  */
 export class TermWriter {
   /**
-   * The current output buffer. To write to it directly, call {@link TermWriter.ensure}, write the bytes, and then
-   * advance `position`.
+   * The current output buffer. To write to it directly, call {@link TermWriter.ensure}, write the bytes, and
+   * then advance `position`.
    */
   bytes: Buffer;
   /** The index in `bytes` at which the next byte is written. */
@@ -244,7 +251,10 @@ export class TermWriter {
     this.#slab.setUint32(this.indexOf(at), value);
   }
 
-  /** Returns the current output position, called a mark. It counts from the first byte that has not been taken yet. */
+  /**
+   * Returns the current output position, called a mark. It counts from the first byte that has not been taken
+   * yet.
+   */
   mark(): number {
     return this.position - this.#start + this.#attachedBytes;
   }
@@ -272,7 +282,10 @@ export class TermWriter {
     this.#shift(at, n);
   }
 
-  /** Removes `n` bytes, starting at the mark `at`. The removed range must not end in the middle of attached bytes. */
+  /**
+   * Removes `n` bytes, starting at the mark `at`. The removed range must not end in the middle of attached
+   * bytes.
+   */
   remove(at: number, n: number): void {
     const from = this.indexOf(at);
     const to = this.indexOf(at + n);
@@ -320,8 +333,8 @@ export class TermWriter {
   }
 
   /**
-   * Whether to copy from `source` four bytes at a time. That needs a DataView, which is worth creating only when we
-   * copy from the same source more than once.
+   * Whether to copy from `source` four bytes at a time. That needs a DataView, which is worth creating only
+   * when we copy from the same source more than once.
    */
   #hasWords(source: Uint8Array): boolean {
     if (source !== this.#source) {
@@ -334,7 +347,10 @@ export class TermWriter {
     return true;
   }
 
-  /** Appends `source[start, end)` without copying it. Do not change those bytes until the output has been sent. */
+  /**
+   * Appends `source[start, end)` without copying it. Do not change those bytes until the output has been
+   * sent.
+   */
   attach(source: Uint8Array, start: number, end: number): void {
     const bytes = new BufferView(source.buffer, source.byteOffset + start, end - start);
     this.#attached.push({ at: this.mark(), bytes, isBorrowed: false });
@@ -373,8 +389,8 @@ export class TermWriter {
   }
 
   /**
-   * Returns the output that was written since the last call. The result is a view of the slab, unless the output has
-   * attached bytes, in which case it is a copy.
+   * Returns the output that was written since the last call. The result is a view of the slab, unless the
+   * output has attached bytes, in which case it is a copy.
    */
   take(): Buffer {
     if (this.#attachedBytes > 0) {
@@ -395,8 +411,8 @@ export class TermWriter {
   }
 
   /**
-   * Like {@link TermWriter.take}, but never copies. It appends the output to `parts` in order, as views of the slab and
-   * attached buffers.
+   * Like {@link TermWriter.take}, but never copies. It appends the output to `parts` in order, as views of
+   * the slab and attached buffers.
    */
   takeParts(parts: Buffer[]): void {
     let from = this.#start;
@@ -433,7 +449,8 @@ export class TermWriter {
     const size = a.size === 0 ? atomWire(a).length : a.size;
     at = this.#reserve(size + 8, at);
     const slab = this.#slab;
-    // These writes may run past the end of the atom. That is harmless, because later output overwrites the extra bytes.
+    // These writes may run past the end of the atom. That is harmless, because later output overwrites the
+    // extra bytes.
     slab.setFloat64(at, a.head, true);
     if (size > 8) {
       const words = a.words as DataView;
@@ -443,8 +460,8 @@ export class TermWriter {
   }
 
   /**
-   * Reserves space for `n` bytes at index `at`, and returns where to write them. The index changes if the output has to
-   * move to a larger slab.
+   * Reserves space for `n` bytes at index `at`, and returns where to write them. The index changes if the
+   * output has to move to a larger slab.
    */
   #reserve(n: number, at: number): number {
     if (at + n <= this.bytes.length) return at;
@@ -586,8 +603,8 @@ export class TermWriter {
         depth++;
         items = opened;
         length = opened.length;
-        // Write arrays of numbers in a separate loop. V8 gives such arrays a different hidden class, and mixing the two
-        // classes would slow down every element access in this loop.
+        // Write arrays of numbers in a separate loop. V8 gives such arrays a different hidden class, and
+        // mixing the two classes would slow down every element access in this loop.
         index = typeof opened[0] === "number" ? this.#numbers(opened, length) : 0;
         tail = openedTail;
         continue;
@@ -622,7 +639,10 @@ export class TermWriter {
     }
   }
 
-  /** Writes the numbers at the start of an array. @returns the index of the first item that is not a number */
+  /**
+   * Writes the numbers at the start of an array.
+   * @returns the index of the first item that is not a number
+   */
   #numbers(items: readonly Term[], length: number): number {
     let index = 0;
     let at = this.position;
@@ -910,8 +930,8 @@ export class TermWriter {
 
   #grow(n: number): void {
     const used = this.position - this.#start;
-    // Double the used size, so that many small writes cause few copies. If a large write needs more, reserve its `n`
-    // bytes plus half the used size.
+    // Double the used size, so that many small writes cause few copies. If a large write needs more, reserve
+    // its `n` bytes plus half the used size.
     const size = Math.max(this.#slabBytes, used + Math.max(n + (used >>> 1), used) + 1024);
     const slab = allocate(size);
     slab.set(this.bytes.subarray(this.#start, this.position));
@@ -924,8 +944,8 @@ export class TermWriter {
 }
 
 /**
- * If `value` came from `@isthmus/client`, converts it to a term. The term is wrapped in an array, which is what the
- * encoder's loop expects. Returns undefined for any other object.
+ * If `value` came from `@isthmus/client`, converts it to a term. The term is wrapped in an array, which is
+ * what the encoder's loop expects. Returns undefined for any other object.
  */
 function ofClient(value: object): Term[] | undefined {
   const term = clientValues.toTerm?.(value);

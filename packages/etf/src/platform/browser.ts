@@ -1,5 +1,5 @@
-// The exports of `node.ts`, for runtimes without Node.js APIs. What the codec's types call a `Buffer` is a plain
-// `Uint8Array` here, so the rest of the codec must not call the methods that only a `Buffer` has.
+// The exports of `node.ts`, for runtimes without Node.js APIs. What the codec's types call a `Buffer` is a
+// plain `Uint8Array` here, so the rest of the codec must not call the methods that only a `Buffer` has.
 
 import type * as Platform from "./node.ts";
 

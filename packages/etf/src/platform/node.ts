@@ -1,8 +1,8 @@
-// Everything that the codec needs from its runtime, for Node.js, Bun and Deno. `browser.ts` has the same exports without
-// any Node.js API. The `#platform` entry in package.json chooses between the two.
+// Everything that the codec needs from its runtime, for Node.js, Bun and Deno. `browser.ts` has the same
+// exports without any Node.js API. The `#platform` entry in package.json chooses between the two.
 
-// Import `Buffer` instead of using the global. The global is a getter, and each access costs as much as decoding an
-// atom.
+// Import `Buffer` instead of using the global. The global is a getter, and each access costs as much as
+// decoding an atom.
 import { Buffer } from "node:buffer";
 import { markAsUntransferable } from "node:worker_threads";
 import { deflateSync, inflateSync } from "node:zlib";
@@ -11,8 +11,8 @@ export { isUtf8 } from "node:buffer";
 export { isAnyArrayBuffer } from "node:util/types";
 
 /**
- * The class that `Buffer.subarray` uses internally. `new BufferView(bytes.buffer, ...)` is 2.5 times as fast as
- * `bytes.subarray(...)`. To get that gain, read `bytes.buffer` once and reuse it for many views.
+ * The class that `Buffer.subarray` uses internally. `new BufferView(bytes.buffer, ...)` is 2.5 times as fast
+ * as `bytes.subarray(...)`. To get that gain, read `bytes.buffer` once and reuse it for many views.
  */
 export const BufferView = (
   Buffer as unknown as {
@@ -81,7 +81,10 @@ export function pin(bytes: Buffer): boolean {
 export const zlib:
   | {
       deflate(bytes: Uint8Array, options: { readonly level: number }): Uint8Array;
-      /** Inflates at most `size` bytes. `used` is the length of the compressed data, which other bytes may follow. */
+      /**
+       * Inflates at most `size` bytes. `used` is the length of the compressed data, which other bytes may
+       * follow.
+       */
       inflate(bytes: Uint8Array, size: number): { readonly bytes: Buffer; readonly used: number };
     }
   | undefined = {

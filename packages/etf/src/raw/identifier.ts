@@ -30,18 +30,18 @@ export class RawIdentifier {
   /** The fifth word of a reference. It is 0 for a pid or a port. */
   fifth = 0;
   /**
-   * The number of words in a reference, from 3 to 5. It is 0 for a pid or a port. A reference with fewer than three
-   * words is padded with zeros. A BEAM treats the padded reference as equal to the original.
+   * The number of words in a reference, from 3 to 5. It is 0 for a pid or a port. A reference with fewer than
+   * three words is padded with zeros. A BEAM treats the padded reference as equal to the original.
    */
   words = 0;
   /**
-   * Whether a reference arrived with fewer than three words and was padded. AtomVM's references have two words, so a
-   * translator sets `words` back to 2 when it returns such a reference to its node.
+   * Whether a reference arrived with fewer than three words and was padded. AtomVM's references have two
+   * words, so a translator sets `words` back to 2 when it returns such a reference to its node.
    */
   isPadded = false;
   /**
-   * The translator sets this when it sees the identifier's node for the first time. The copier then counts the
-   * translation as expensive work.
+   * The translator sets this when it sees the identifier's node for the first time. The copier then counts
+   * the translation as expensive work.
    */
   isNew = false;
 }
@@ -59,23 +59,23 @@ export interface TermTarget {
   /** The receiver's node name, for error messages. */
   readonly node: Atom;
   /**
-   * Whether the receiver supports 64-bit pids and ports (the V4_NC flag). Every BEAM since OTP 24 does, but some other
-   * implementations do not.
+   * Whether the receiver supports 64-bit pids and ports (the V4_NC flag). Every BEAM since OTP 24 does, but
+   * some other implementations do not.
    */
   readonly wide: boolean;
   /**
-   * Whether the receiver supports native records (the NATIVE_RECORDS flag, since OTP 29). If not, they are copied as
-   * tuples.
+   * Whether the receiver supports native records (the NATIVE_RECORDS flag, since OTP 29). If not, they are
+   * copied as tuples.
    */
   readonly records: boolean;
   /**
-   * Whether the receiver has an atom cache (the DIST_HDR_ATOM_CACHE flag). If so, the copy may refer to atoms by their
-   * index in the output's `atomReferences`.
+   * Whether the receiver has an atom cache (the DIST_HDR_ATOM_CACHE flag). If so, the copy may refer to atoms
+   * by their index in the output's `atomReferences`.
    */
   readonly atomCache?: boolean;
   /**
-   * The atoms and functions that the receiver already knows. Any other atom or function counts against the sender's
-   * limit on new names. Node names are not counted here, because the translator handles them.
+   * The atoms and functions that the receiver already knows. Any other atom or function counts against the
+   * sender's limit on new names. Node names are not counted here, because the translator handles them.
    */
   readonly names?: KnownNames | undefined;
   /**

@@ -4,7 +4,8 @@ import type { Atom } from "../terms/atom.ts";
 import { HASH, hashAtom, hashAtomAt } from "./name-hash.ts";
 import { partCount, tokenEnd } from "./skip.ts";
 
-// A map key's hash consists of two 32-bit hashes. The seeds are random so that a sender cannot compute collisions.
+// A map key's hash consists of two 32-bit hashes. The seeds are random so that a sender cannot compute
+// collisions.
 const START = /* @__PURE__ */ randomBytes(8);
 const START_A = START.readInt32LE(0);
 const START_B = START.readInt32LE(4);
@@ -13,23 +14,29 @@ const FACTOR_B = 0x85ebca6b | 0;
 
 /** Up to this many keys are compared pairwise. Larger maps use a hash table. */
 const PAIRWISE_LIMIT = 32;
-/** The maximum number of probes for one key. The table is at least half empty, so random keys never reach this limit. */
+/**
+ * The maximum number of probes for one key. The table is at least half empty, so random keys never reach this
+ * limit.
+ */
 const MAX_PROBES = 256;
 const FIRST_KEYS = 256;
 /** An array that has grown to hold more than this many keys is released after each term. */
 const KEPT_KEYS = 1 << 16;
-/** An array that outgrows this many words is enlarged to its maximum size at once, to avoid copying it repeatedly. */
+/**
+ * An array that outgrows this many words is enlarged to its maximum size at once, to avoid copying it
+ * repeatedly.
+ */
 const COPIED_WORDS = 1 << 18;
 /**
- * The base-2 logarithm of the hash table's maximum number of slots. A larger table would be slow, so a map with too
- * many keys for the table is checked in several rounds.
+ * The base-2 logarithm of the hash table's maximum number of slots. A larger table would be slow, so a map
+ * with too many keys for the table is checked in several rounds.
  */
 const MAX_TABLE_BITS = 22;
 /** The cost of one lookup in the hash table. One unit is the cost of hashing one byte. */
 const LOOKUP_UNITS = 16;
 /**
- * Closing many nested containers in a row takes time but reads no input. So the work budget is charged `CHAIN_UNITS`
- * for every `CHAIN` nesting levels that are closed.
+ * Closing many nested containers in a row takes time but reads no input. So the work budget is charged
+ * `CHAIN_UNITS` for every `CHAIN` nesting levels that are closed.
  */
 export const CHAIN = 1024;
 export const CHAIN_UNITS = 16 * CHAIN;
@@ -43,9 +50,9 @@ export const REPEATED = 1;
 export const UNFINISHED = 2;
 
 /**
- * Finds duplicate keys in maps. This matters because a BEAM closes the connection if it receives a map with duplicate
- * keys. Keys are compared by a 64-bit hash, so two different keys with the same hash also count as duplicates. That is
- * unlikely unless a map has about 2^32 keys or the collision is deliberate.
+ * Finds duplicate keys in maps. This matters because a BEAM closes the connection if it receives a map with
+ * duplicate keys. Keys are compared by a 64-bit hash, so two different keys with the same hash also count as
+ * duplicates. That is unlikely unless a map has about 2^32 keys or the collision is deliberate.
  *
  * Keys must be canonical terms. The keys of all unfinished maps share one stack.
  */
@@ -72,7 +79,8 @@ export class KeyHashes {
    */
   #frames: Int32Array = new Int32Array(FIRST_KEYS);
   #depth = 0;
-  // The saved state of a paused check: which keys still have to be inserted into the table, and the arguments of `#walk`.
+  // The saved state of a paused check: which keys still have to be inserted into the table, and the arguments
+  // of `#walk`.
   #bits = 0;
   #rounds = 0;
   #round = 0;
@@ -346,8 +354,8 @@ export class KeyHashes {
   }
 
   /**
-   * Adds `bytes[at, end)`, a scalar term or the header of a container, to the hash. Terms that a BEAM treats as equal
-   * have equal hashes.
+   * Adds `bytes[at, end)`, a scalar term or the header of a container, to the hash. Terms that a BEAM treats
+   * as equal have equal hashes.
    */
   #token(bytes: Buffer, at: number, end: number): void {
     switch (bytes[at]) {
@@ -435,8 +443,8 @@ export class KeyHashes {
 }
 
 /**
- * Returns a larger copy of `array`. A large array grows to `maxLength` elements at once, because repeated copying is slow and
- * memory that is never written costs nothing.
+ * Returns a larger copy of `array`. A large array grows to `maxLength` elements at once, because repeated
+ * copying is slow and memory that is never written costs nothing.
  */
 export function enlarged(array: Int32Array, maxLength: number): Int32Array {
   const double = array.length * 2;

@@ -11,8 +11,8 @@ export function referenceKey(reference: Reference): string {
 }
 
 /**
- * A faster `Map` key for references that all belong to one node. It packs the numbers into UTF-16 code units, which is
- * five times as fast as formatting them as text.
+ * A faster `Map` key for references that all belong to one node. It packs the numbers into UTF-16 code units,
+ * which is five times as fast as formatting them as text.
  */
 export function referenceNumbers({ creation, words }: Pick<Reference, "creation" | "words">): string {
   const [a = 0, b = 0, c = 0, d = 0, e = 0] = words;

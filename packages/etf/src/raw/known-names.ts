@@ -7,16 +7,16 @@ type NameKind = (typeof NAME)[keyof typeof NAME];
 
 const FIRST_SLOTS = 256;
 /**
- * A scratch buffer for the key that identifies a function. The key contains hashes of the module name and the function
- * name, because the names themselves may be long or may be atom cache references.
+ * A scratch buffer for the key that identifies a function. The key contains hashes of the module name and the
+ * function name, because the names themselves may be long or may be atom cache references.
  */
 const KEY = new Int32Array(8);
 const KEY_BYTES = Buffer.from(KEY.buffer);
 
 /**
- * Tracks the atoms and functions that a node has received. A BEAM never frees these names, so each new name is reported
- * to a callback that counts it against the sender's limit. Names are stored as 64-bit hashes, because shorter hashes
- * would collide and hide some new names.
+ * Tracks the atoms and functions that a node has received. A BEAM never frees these names, so each new name
+ * is reported to a callback that counts it against the sender's limit. Names are stored as 64-bit hashes,
+ * because shorter hashes would collide and hide some new names.
  */
 export class KnownNames {
   /** The atoms, hashed by their UTF-8 text. */
@@ -36,8 +36,8 @@ export class KnownNames {
   }
 
   /**
-   * Records the function at `bytes[at]`, which must be a canonical EXPORT_EXT or NEW_FUN_EXT. A new function counts
-   * against the sender's limit.
+   * Records the function at `bytes[at]`, which must be a canonical EXPORT_EXT or NEW_FUN_EXT. A new function
+   * counts against the sender's limit.
    * @param atoms the atoms that ATOM_CACHE_REF refers to
    */
   function(bytes: Buffer, at: number, atoms: readonly (Atom | undefined)[]): void {

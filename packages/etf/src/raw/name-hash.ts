@@ -1,14 +1,14 @@
-// A fast, randomly seeded 64-bit hash of atom names. It is used to find duplicate map keys and new atoms without creating
-// strings.
+// A fast, randomly seeded 64-bit hash of atom names. It is used to find duplicate map keys and new atoms
+// without creating strings.
 
 import { randomFillSync } from "node:crypto";
 import { readU16 } from "../decode/fields.ts";
 import { type Atom, atomWire } from "../terms/atom.ts";
 
 /**
- * Random multipliers, two for each pair of input bytes. The hash multiplies each pair by its multipliers and sums the
- * products. A sender does not know the multipliers, so it cannot construct collisions. The array is long enough for the
- * longest atom, which has 1020 bytes.
+ * Random multipliers, two for each pair of input bytes. The hash multiplies each pair by its multipliers and
+ * sums the products. A sender does not know the multipliers, so it cannot construct collisions. The array is
+ * long enough for the longest atom, which has 1020 bytes.
  */
 const FACTORS = /* @__PURE__ */ randomFillSync(/* @__PURE__ */ new Int32Array(1024));
 
@@ -43,8 +43,8 @@ export function hashName(bytes: Buffer, start: number, end: number): number {
 }
 
 /**
- * Hashes an atom's text into {@link HASH}. The result is cached on the atom, because a small message can refer to the same
- * long atom many times through the atom cache.
+ * Hashes an atom's text into {@link HASH}. The result is cached on the atom, because a small message can
+ * refer to the same long atom many times through the atom cache.
  */
 export function hashAtom(a: Atom): void {
   if (a.hashB === 0) {

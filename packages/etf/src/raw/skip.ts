@@ -12,10 +12,10 @@ const NO_TOKEN = -0x2000_0000;
 
 /**
  * Returns the end of the term at `at`. It validates only what is needed to find the end.
- * @param maxElements the limit on the total number of elements, including list tails. Without a limit, a huge term from
- *   a peer can block the event loop.
- * @throws IsthmusError `ETF_TRUNCATED`, `ETF_ELEMENTS_LIMIT` or `ETF_TAG_UNKNOWN`. A compressed term counts as an
- *   unknown tag.
+ * @param maxElements the limit on the total number of elements, including list tails. Without a limit, a huge
+ *   term from a peer can block the event loop.
+ * @throws IsthmusError `ETF_TRUNCATED`, `ETF_ELEMENTS_LIMIT` or `ETF_TAG_UNKNOWN`. A compressed term counts
+ *   as an unknown tag.
  */
 export function skipTerm(
   bytes: Buffer,
@@ -39,8 +39,8 @@ export function skipTerm(
 }
 
 /**
- * Returns the end of the token at `at`. A token is either a term without elements or the header of a container. `at`
- * must be less than `end`.
+ * Returns the end of the token at `at`. A token is either a term without elements or the header of a
+ * container. `at` must be less than `end`.
  * @returns a position beyond `end` if the token is incomplete, or a negative number if its tag is unknown
  */
 export function tokenEnd(bytes: Buffer, at: number, end: number): number {
@@ -104,8 +104,8 @@ export function tokenEnd(bytes: Buffer, at: number, end: number): number {
 }
 
 /**
- * Returns the number of subterms that follow the token at `at`, or 0 if the token is not the header of a container. The
- * input must contain the whole token.
+ * Returns the number of subterms that follow the token at `at`, or 0 if the token is not the header of a
+ * container. The input must contain the whole token.
  */
 export function partCount(bytes: Buffer, at: number): number {
   switch (bytes[at]) {
@@ -127,8 +127,8 @@ export function partCount(bytes: Buffer, at: number): number {
 }
 
 /**
- * Like {@link tokenEnd}, but for an atom. An invalid position (negative, or beyond `end`) gives an invalid result, so
- * callers can chain calls and check only the last result.
+ * Like {@link tokenEnd}, but for an atom. An invalid position (negative, or beyond `end`) gives an invalid
+ * result, so callers can chain calls and check only the last result.
  */
 function atomEnd(bytes: Buffer, at: number, end: number): number {
   if (at < 0) return at;

@@ -6,8 +6,8 @@ import { defineTerms } from "./define-terms.ts";
 const MAX_CHARACTERS = 255;
 
 /**
- * This key is private to this file, so no other code can construct an `Atom`. That guarantees a single object for each
- * text.
+ * This key is private to this file, so no other code can construct an `Atom`. That guarantees a single object
+ * for each text.
  */
 const KEY = Symbol("atom");
 let atoms = 0;
@@ -26,22 +26,24 @@ export class Atom {
   /** The bytes of `wire`, padded so that they can be copied four at a time, which is faster. @internal */
   words: DataView | undefined;
   /**
-   * The first eight bytes of `wire`, read as a 64-bit float, because a float is the fastest way to copy eight bytes.
-   * Copying a NaN could change its bits. That cannot happen here, because the bytes of a NaN are not valid UTF-8.
+   * The first eight bytes of `wire`, read as a 64-bit float, because a float is the fastest way to copy eight
+   * bytes. Copying a NaN could change its bits. That cannot happen here, because the bytes of a NaN are not
+   * valid UTF-8.
    * @internal
    */
   head: number;
   /** The length of `wire`, or 0 until `wire` has been created. @internal */
   size: number;
   /**
-   * Identifies the last map in which this atom was seen as a key. Seeing the atom again in the same map reveals a
-   * duplicate key. @internal
+   * Identifies the last map in which this atom was seen as a key. Seeing the atom again in the same map
+   * reveals a duplicate key. @internal
    */
   stamp: number;
   /** A number for use in hash tables. It is almost always unique. @internal */
   readonly id: number;
   /**
-   * `hashA` and `hashB` together are the 64-bit hash of the text. They are 0 until `raw/name-hash.ts` computes them.
+   * `hashA` and `hashB` together are the 64-bit hash of the text. They are 0 until `raw/name-hash.ts`
+   * computes them.
    * @internal
    */
   hashA: number;
@@ -78,8 +80,8 @@ export class Atom {
 defineTerms({ atom: Atom });
 
 /**
- * The atom table. Atoms that our own code creates stay forever, as on a BEAM. Atoms from a peer are held through a
- * `WeakRef`, so a peer cannot exhaust our memory with made-up names.
+ * The atom table. Atoms that our own code creates stay forever, as on a BEAM. Atoms from a peer are held
+ * through a `WeakRef`, so a peer cannot exhaust our memory with made-up names.
  */
 const table = new Map<string, Atom | WeakRef<Atom>>();
 const forgotten = new FinalizationRegistry<string>((text) => {
@@ -102,8 +104,8 @@ export function atom(text: string): Atom {
 }
 
 /**
- * Returns the atom for a name that a peer sent. The text must already be valid. The atom can be garbage collected,
- * unless {@link atom} has also been called with this text.
+ * Returns the atom for a name that a peer sent. The text must already be valid. The atom can be garbage
+ * collected, unless {@link atom} has also been called with this text.
  */
 export function internWeakly(text: string): Atom {
   const entry = table.get(text);
@@ -168,8 +170,8 @@ export function atomText(bytes: Buffer, start: number, end: number, latin1: bool
 }
 
 /**
- * Returns the atom with this UTF-8 text, or undefined if the text is not a valid atom. Like {@link internWeakly}, this
- * does not keep the atom in memory.
+ * Returns the atom with this UTF-8 text, or undefined if the text is not a valid atom. Like
+ * {@link internWeakly}, this does not keep the atom in memory.
  */
 export function atomFromUtf8(bytes: Buffer, start: number, end: number): Atom | undefined {
   const text = atomText(bytes, start, end, false);

@@ -5,9 +5,9 @@ import { TERM, type TermKind } from "./kind.ts";
 const MAX_LENGTH = 10_000;
 
 /**
- * Marks classes as term classes, and defines how their instances are printed. `util.inspect`, template strings and
- * object keys show a term in Erlang syntax. JSON also uses Erlang syntax, but is never shortened. In JSON, an atom
- * becomes a plain string and a float becomes a number.
+ * Marks classes as term classes, and defines how their instances are printed. `util.inspect`, template
+ * strings and object keys show a term in Erlang syntax. JSON also uses Erlang syntax, but is never shortened.
+ * In JSON, an atom becomes a plain string and a float becomes a number.
  *
  * There is no common base class, because that would slow down every `instanceof`. `kind` is on the prototype
  * rather than on each object, because a field would slow down decoding.

@@ -62,7 +62,10 @@ export class Fun implements FunFields {
   }
 }
 
-/** A reference to an exported function: `fun Module:Function/Arity` in Erlang, or `&Module.function/arity` in Elixir. */
+/**
+ * A reference to an exported function: `fun Module:Function/Arity` in Erlang, or `&Module.function/arity` in
+ * Elixir.
+ */
 export class ExportFun {
   declare readonly kind: "export";
   readonly module: Atom;

@@ -21,7 +21,8 @@ export class Pid {
   readonly id: number;
   readonly serial: number;
   /**
-   * Tells apart different runs of a node with the same name. It changes each time the node starts, and is 0 if unknown.
+   * Tells apart different runs of a node with the same name. It changes each time the node starts, and is 0
+   * if unknown.
    */
   readonly creation: number;
 
@@ -60,16 +61,24 @@ export class Port {
   }
 }
 
-/** A reference has one to five 32-bit words. An empty reference is not allowed, because a BEAM misreads it. */
+/**
+ * A reference has one to five 32-bit words. An empty reference is not allowed, because a BEAM misreads it.
+ */
 export const MAX_REFERENCE_WORDS = 5;
 
-/** A reference, such as the result of `make_ref/0`. Monitors and process aliases are also identified by references. */
+/**
+ * A reference, such as the result of `make_ref/0`. Monitors and process aliases are also identified by
+ * references.
+ */
 export class Reference {
   declare readonly kind: "reference";
   readonly node: Atom;
   /** Identifies one run of the node. See {@link Pid.creation}. */
   readonly creation: number;
-  /** One to five unsigned 32-bit words, in the order in which they are encoded. `ref_to_list/1` prints them in reverse. */
+  /**
+   * One to five unsigned 32-bit words, in the order in which they are encoded. `ref_to_list/1` prints them in
+   * reverse.
+   */
   readonly words: readonly number[];
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */

@@ -1,6 +1,6 @@
 /**
- * Whether `value` is a `Uint8Array` or a `Buffer`, from any realm. Test environments such as jsdom replace the
- * global class, so that `instanceof` alone does not even recognize a `Buffer`.
+ * Whether `value` is a `Uint8Array` or a `Buffer`, from any realm. Test environments such as jsdom replace
+ * the global class, so that `instanceof` alone does not even recognize a `Buffer`.
  */
 export function isBytes(value: unknown): value is Uint8Array {
   return (

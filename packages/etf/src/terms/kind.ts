@@ -9,7 +9,10 @@ import type { TermMap } from "./term-map.ts";
 /** Marks term classes. Checking `kind` is not enough, because any object may have a field with that name. */
 export const TERM: unique symbol = Symbol("term");
 
-/** The Erlang type of a value. `list` includes `[]`, `binary` includes JavaScript strings, and `atom` includes booleans. */
+/**
+ * The Erlang type of a value. `list` includes `[]`, `binary` includes JavaScript strings, and `atom` includes
+ * booleans.
+ */
 export type TermKind =
   | "integer"
   | "float"
@@ -45,8 +48,8 @@ export type TermObject =
   | Tuple;
 
 /**
- * Returns the Erlang type of `value`. Returns undefined for a value that is not a term, such as `null`, a function, a
- * plain object or `NaN`. Nested values are not checked.
+ * Returns the Erlang type of `value`. Returns undefined for a value that is not a term, such as `null`, a
+ * function, a plain object or `NaN`. Nested values are not checked.
  */
 export function kindOf(value: unknown): TermKind | undefined {
   switch (typeof value) {

@@ -1,4 +1,5 @@
-// Finds duplicate keys in decoded maps, and duplicate fields in records. `raw/key-hash.ts` does the same for encoded terms.
+// Finds duplicate keys in decoded maps, and duplicate fields in records. `raw/key-hash.ts` does the same for
+// encoded terms.
 
 import { bytesOfText, textOf } from "#platform";
 import { compareTermsExact, sortKeys } from "../compare/order.ts";
@@ -11,15 +12,16 @@ import type { TermMap } from "./term-map.ts";
 const PAIRWISE_LIMIT = 8;
 
 /**
- * The number of the map that is being checked. Each atom key is stamped with this number, so an atom that already has
- * the stamp is a duplicate.
+ * The number of the map that is being checked. Each atom key is stamped with this number, so an atom that
+ * already has the stamp is a duplicate.
  */
 let stamp = 0;
 
 /**
  * Whether a flat array of alternating keys and values contains duplicate keys (`=:=`). Numbers and containers
  * are sorted rather than hashed, so that a peer cannot slow down the check by its choice of keys.
- * @param map the map that holds these entries. The sorted order of the keys is cached on this map for later use.
+ * @param map the map that holds these entries. The sorted order of the keys is cached on this map for later
+ * use.
  */
 export function hasDuplicateKeys(flat: readonly Term[], map: TermMap | undefined): boolean {
   const length = flat.length;

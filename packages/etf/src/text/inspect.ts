@@ -36,7 +36,10 @@ export interface InspectOptions {
    * only Latin-1 lists are printed as strings.
    */
   readonly unicode?: boolean;
-  /** Called for the term and each of its parts. If it returns a string, that string is printed instead. Use it to hide secrets. */
+  /**
+   * Called for the term and each of its parts. If it returns a string, that string is printed instead. Use it
+   * to hide secrets.
+   */
   readonly replace?: (term: Term) => string | undefined;
 }
 
@@ -57,8 +60,8 @@ interface Frame {
   /** Returns the text to print before the element at `index`, such as a comma. */
   readonly before: (index: number) => string;
   /**
-   * Whether to skip the element at `index` because `before` has already printed it. This is the case for keys such as
-   * `a:`.
+   * Whether to skip the element at `index` because `before` has already printed it. This is the case for keys
+   * such as `a:`.
    */
   readonly skip?: (index: number) => boolean;
 }
@@ -166,8 +169,8 @@ function show(term: Term, style: Style, remaining: number): Shown {
 }
 
 /**
- * Formats an integer. An integer that is too large to print in full is written in base 16, because converting a million
- * bytes to decimal takes seconds.
+ * Formats an integer. An integer that is too large to print in full is written in base 16, because converting
+ * a million bytes to decimal takes seconds.
  */
 function integerSource(value: number | bigint, syntax: TermSyntax, remaining: number): string {
   if (typeof value === "number" || remaining === Number.POSITIVE_INFINITY) return String(value);

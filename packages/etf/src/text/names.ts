@@ -84,8 +84,8 @@ function isPrintableLatin1(code: number): boolean {
 }
 
 /**
- * Whether a list looks like a string, which means that it is not empty and has only printable characters. Without
- * `unicode`, only Latin-1 characters count as printable.
+ * Whether a list looks like a string, which means that it is not empty and has only printable characters.
+ * Without `unicode`, only Latin-1 characters count as printable.
  */
 export function isCharlist(list: readonly Term[], unicode = false): list is readonly number[] {
   const isPart = unicode ? isPrintableUnicode : isPrintableLatin1;
@@ -104,8 +104,8 @@ function isPrintableUnicode(code: number): boolean {
 }
 
 /**
- * Whether a string can be printed as text. The only control characters allowed are those with an escape sequence, such
- * as `\n`.
+ * Whether a string can be printed as text. The only control characters allowed are those with an escape
+ * sequence, such as `\n`.
  */
 export function isPrintableText(text: string): boolean {
   for (let i = 0; i < text.length; i++) {

@@ -6,7 +6,10 @@ const RADIX = /-?(\d\d?)#[0-9a-zA-Z]+(_[0-9a-zA-Z]+)*/y;
 const PREFIXED = /-?0(x[0-9a-fA-F_]+|o[0-7_]+|b[01_]+)/y;
 const INTEGER = /-?\d+(_\d+)*/y;
 
-/** Reads a number, or returns undefined if none comes next. Hexadecimal is `16#ff` in Erlang and `0xff` in Elixir. */
+/**
+ * Reads a number, or returns undefined if none comes next. Hexadecimal is `16#ff` in Erlang and `0xff` in
+ * Elixir.
+ */
 export function takeNumber(scanner: TextScanner, elixir: boolean): number | bigint | Float | undefined {
   const float = scanner.match(FLOAT);
   if (float !== undefined) {

@@ -59,8 +59,8 @@ export class TextScanner {
   }
 
   /**
-   * Reads the text that a sticky regular expression matches at the current position. Returns undefined if it does not
-   * match.
+   * Reads the text that a sticky regular expression matches at the current position. Returns undefined if it
+   * does not match.
    */
   match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.at;

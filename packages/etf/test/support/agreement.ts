@@ -13,9 +13,10 @@ const reader = new TermReader();
 export const seen = { accepted: 0, refused: 0 };
 
 /**
- * Shows the term in `bytes` to the decoder, to skipTerm and to the copier. They must all accept it, with the same end, or
- * decoder and copier refuse it with a code. The copy must have the bytes that the encoder makes of the decoded term. A copy for a
- * peer with an atom cache must be the same term, or be refused for the same reason.
+ * Shows the term in `bytes` to the decoder, to skipTerm and to the copier. They must all accept it, with the
+ * same end, or decoder and copier refuse it with a code. The copy must have the bytes that the encoder makes
+ * of the decoded term. A copy for a peer with an atom cache must be the same term, or be refused for the same
+ * reason.
  */
 export function assertAgreement(bytes: Buffer): void {
   let term: Term = false;

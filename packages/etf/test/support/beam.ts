@@ -6,8 +6,8 @@ import { FrameSplitter } from "@isthmus/wire";
 
 /**
  * What the BEAM does with each packet, `{Command, Binary}` in external form:
- * `again` decodes the binary, encodes it and answers; `eval` makes terms of Erlang source; `sort` sorts a list;
- * `compare` compares the halves of pairs.
+ * `again` decodes the binary, encodes it and answers; `eval` makes terms of Erlang source; `sort` sorts a
+ * list; `compare` compares the halves of pairs.
  */
 const SERVER = `
 Order = fun(A, B) -> if A < B -> -1; A > B -> 1; A =:= B -> 0; true -> equal end end,

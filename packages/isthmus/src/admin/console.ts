@@ -13,8 +13,8 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
 };
 
 /**
- * The Content Security Policy. Node and process names come from peers. If a bug ever rendered such a name as HTML, this
- * policy would stop the HTML from running scripts or loading resources.
+ * The Content Security Policy. Node and process names come from peers. If a bug ever rendered such a name as
+ * HTML, this policy would stop the HTML from running scripts or loading resources.
  */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

@@ -13,8 +13,8 @@ const MAX_TAPS = 4;
 const open = new Set<ServerResponse>();
 
 /**
- * Answers `/tap?from=CLUSTER&to=CLUSTER&name=NAME` with one JSON line for each message until the client closes the connection. A
- * client that reads slowly misses messages.
+ * Answers `/tap?from=CLUSTER&to=CLUSTER&name=NAME` with one JSON line for each message until the client
+ * closes the connection. A client that reads slowly misses messages.
  * @param content whether the client may see the content of messages
  * @returns what is wrong with the request, if anything
  */

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 
 /**
- * Lists the subcommands and their flags. Apostrophes are removed from the text, because they would end a quoted string
- * in the shell.
+ * Lists the subcommands and their flags. Apostrophes are removed from the text, because they would end a
+ * quoted string in the shell.
  */
 function commandsOf(program: Command) {
   return program.commands.map((command) => ({

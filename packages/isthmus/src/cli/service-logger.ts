@@ -17,8 +17,8 @@ export interface ServiceLogger extends Logger {
 }
 
 /**
- * Creates the logger of a long-running command. From then on, an uncaught error is logged and ends the process. A
- * failure to write the log does not end the process.
+ * Creates the logger of a long-running command. From then on, an uncaught error is logged and ends the
+ * process. A failure to write the log does not end the process.
  */
 export function serviceLogger(
   { logLevel, logFormat }: LogChoice,

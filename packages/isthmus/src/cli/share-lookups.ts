@@ -5,9 +5,9 @@ import { lookupHost } from "@isthmus/epmd-client/internal";
 type Callback = Parameters<LookupFunction>[2];
 
 /**
- * Replaces `dns.lookup` with our own resolver for the whole process. The libraries that connect to sites, proxies, NATS
- * and PostgreSQL then use our resolver too. Node.js runs only two system lookups at once, so two hanging lookups would
- * otherwise block all others, including the lookup of the lease service.
+ * Replaces `dns.lookup` with our own resolver for the whole process. The libraries that connect to sites,
+ * proxies, NATS and PostgreSQL then use our resolver too. Node.js runs only two system lookups at once, so
+ * two hanging lookups would otherwise block all others, including the lookup of the lease service.
  * @returns a function that restores `dns.lookup`
  */
 export function shareLookups(lookup: LookupFunction = lookupHost): () => void {

@@ -6,7 +6,8 @@ const LINGER_MS = 1000;
 
 /**
  * Waits for SIGTERM or SIGINT and then shuts down. A second signal exits at once.
- * @param shutDown performs the shutdown. If nothing has started yet, it returns undefined and the process exits at once
+ * @param shutDown performs the shutdown. If nothing has started yet, it returns undefined and the process
+ * exits at once
  * @returns the exit status
  */
 export function waitForShutdownSignal(

@@ -81,17 +81,25 @@ export interface AvailabilityConfig {
   readonly fingerprint: string;
   /** The name of the lease. */
   readonly name: string;
-  /** The secret that keeps proxy pids valid after a takeover. It is a function so that logging the configuration cannot reveal it. */
+  /**
+   * The secret that keeps proxy pids valid after a takeover. It is a function so that logging the
+   * configuration cannot reveal it.
+   */
   readonly secret: () => string | undefined;
   /** Creates the lease. */
   readonly open: (context: { readonly logger: Logger; readonly clock: Clock }) => Lease;
-  /** The URL and credentials, which the lease reads again for each request. It is a function so that logging cannot reveal them. */
+  /**
+   * The URL and credentials, which the lease reads again for each request. It is a function so that logging
+   * cannot reveal them.
+   */
   readonly access: () => object;
 }
 
 type Read = (reader: ConfigReader, given: LeaseInput) => object;
 
-/** The HMAC key for fingerprints. It can be random, because fingerprints are only compared within one process. */
+/**
+ * The HMAC key for fingerprints. It can be random, because fingerprints are only compared within one process.
+ */
 const KEY = randomBytes(32);
 const AT: OptionPath = ["high_availability"];
 
@@ -117,7 +125,8 @@ export function readAvailability(reader: ConfigReader, given: LeaseInput): Avail
     if (key in given && !keys.includes(key))
       reader.add([...AT, key], `has no meaning for ${lease}. Remove it.`, "key");
   const access = read(reader, given);
-  // the lease's options inherit from `access`, so that a reload can replace the credentials of a running lease
+  // the lease's options inherit from `access`, so that a reload can replace the credentials of a running
+  // lease
   const open: AvailabilityConfig["open"] = (context) =>
     create(Object.assign(Object.create(access), common, context) as never);
   // Create the lease now to validate its options. A lease does nothing until it is acquired.

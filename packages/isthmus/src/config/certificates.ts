@@ -8,12 +8,15 @@ export interface OwnCertificate extends Validity {
   readonly key: string;
 }
 
-/** We warn two weeks before a certificate expires. For a short-lived certificate, we wait until the last fifth of its lifetime. */
+/**
+ * We warn two weeks before a certificate expires. For a short-lived certificate, we wait until the last fifth
+ * of its lifetime.
+ */
 const SOON_MS = 14 * 86_400_000;
 
 /**
- * Picks the certificate that determines when a PEM file stops working. A chain works only while all its certificates are valid. A CA
- * bundle works while any of its certificates is valid.
+ * Picks the certificate that determines when a PEM file stops working. A chain works only while all its
+ * certificates are valid. A CA bundle works while any of its certificates is valid.
  */
 export function decidingCertificate(all: readonly Validity[], isChain: boolean): Validity {
   const byEnd = all.toSorted((a, b) => a.to.getTime() - b.to.getTime());

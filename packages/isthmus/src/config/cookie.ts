@@ -10,7 +10,8 @@ const cookieText = v.pipe(
   v.nonEmpty("is empty."),
   v.maxLength(255, "is longer than 255 characters."),
   v.check(
-    // Allow one trailing newline. A Kubernetes Secret made with `echo` has such a newline, and an Elixir release keeps it in its cookie.
+    // Allow one trailing newline. A Kubernetes Secret made with `echo` has such a newline, and an Elixir
+    // release keeps it in its cookie.
     (value) => !hasControlCharacter(value.replace(/(?<=.)\r?\n$/, "")),
     "contains a line break or another control character. Write the cookie as one line of text.",
   ),
@@ -74,7 +75,10 @@ export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: Co
   throw missing;
 }
 
-/** Resolves a path in a configuration file against that file's folder, or against the home folder if it starts with `~/`. */
+/**
+ * Resolves a path in a configuration file against that file's folder, or against the home folder if it starts
+ * with `~/`.
+ */
 export function resolvePath(path: string, { file, env }: Pick<CookieSource, "file" | "env">): string {
   const full = path.startsWith("~/") ? join(homeFolder(env), path.slice(2)) : path;
   return resolve(dirname(file), full);

@@ -1,6 +1,6 @@
 // In YAML, a route can list several functions, but the bridge library takes one function per route. This file
-// expands each list into such routes, so a list exports exactly what separate routes would. The expanded routes
-// keep the same `position`, which tells the bridge that they share their limits (see `entryId`).
+// expands each list into such routes, so a list exports exactly what separate routes would. The expanded
+// routes keep the same `position`, which tells the bridge that they share their limits (see `entryId`).
 
 import type { AnyRouteOptions, FunctionRouteOptions, OptionProblem, RouteOptions } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";

@@ -1,5 +1,5 @@
-// Stops the loading of a configuration before it exhausts the heap, which would end a running bridge. How much memory a
-// file needs depends on its shape, so each step of the loading looks at the heap as it goes.
+// Stops the loading of a configuration before it exhausts the heap, which would end a running bridge. How
+// much memory a file needs depends on its shape, so each step of the loading looks at the heap as it goes.
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { isNodeJs } from "@isthmus/wire/internal";
@@ -23,7 +23,10 @@ export class HeapRoom {
     this.#file = file;
   }
 
-  /** Call this for each small piece of work. @throws IsthmusError `CONFIG_UNREADABLE` from the moment that the heap is full */
+  /**
+   * Call this for each small piece of work.
+   * @throws IsthmusError `CONFIG_UNREADABLE` from the moment that the heap is full
+   */
   readonly step = (): void => {
     if (++this.#steps % STEPS_PER_LOOK === 0 || this.#isFull) this.require();
   };
@@ -54,7 +57,10 @@ function usedOldSpace(): number {
   return old.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
 }
 
-/** V8 reports only the limit of both generations together. Unless a flag sets the old one's size, the young one is small beside it. */
+/**
+ * V8 reports only the limit of both generations together. Unless a flag sets the old one's size, the young
+ * one is small beside it.
+ */
 function oldSpaceLimit(): number {
   const flags = `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1];

@@ -15,7 +15,10 @@ const LIMITS: Readonly<Record<string, string>> = {
   max_length: "maxLength",
 };
 
-/** Derives a JSON schema for editors from the valibot schema. Dependencies between keys are left out, so only `isthmus check` checks them. */
+/**
+ * Derives a JSON schema for editors from the valibot schema. Dependencies between keys are left out, so only
+ * `isthmus check` checks them.
+ */
 export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
@@ -29,7 +32,10 @@ export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
   };
 }
 
-/** The JSON schema for each strategy's options. It does not report missing or unknown options, because each option has several spellings. */
+/**
+ * The JSON schema for each strategy's options. It does not report missing or unknown options, because each
+ * option has several spellings.
+ */
 function topology(): JsonSchema {
   const cases = STRATEGY_FACTS.map(({ name, modules, options }) => {
     const properties = options.flatMap(({ name: option, aliases, shape, description }) =>
@@ -79,7 +85,10 @@ function convert(part: Shape): JsonSchema {
   return {};
 }
 
-/** Converts a valibot pipe, which is a schema followed by constraints. If the pipe contains another schema, the later schema is used. */
+/**
+ * Converts a valibot pipe, which is a schema followed by constraints. If the pipe contains another schema,
+ * the later schema is used.
+ */
 function piped([first, ...rest]: readonly Shape[]): JsonSchema {
   const found = rest.find(({ kind }) => kind === "schema");
   if (found !== undefined) return convert(found);

@@ -1,6 +1,6 @@
-// Settings that are passed unchanged to the node that Isthmus runs. They appear under `clusters.NAME` in isthmus.yaml and under `node`
-// in form.yaml. To offer another option of `NodeOptions`, add it here, to the bridge's `OwnClusterOptions`, and to `nodeSettings` in
-// the bridge's membership.ts.
+// Settings that are passed unchanged to the node that Isthmus runs. They appear under `clusters.NAME` in
+// isthmus.yaml and under `node` in form.yaml. To offer another option of `NodeOptions`, add it here, to the
+// bridge's `OwnClusterOptions`, and to `nodeSettings` in the bridge's membership.ts.
 import type { NodeOptions } from "@isthmus/core";
 import { about, seconds } from "@isthmus/strategies/internal";
 import * as v from "valibot";

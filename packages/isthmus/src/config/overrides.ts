@@ -1,5 +1,5 @@
-// The settings that flags of `isthmus run` override. They let a deployment, such as the Helm chart, set what its probes
-// need without editing the user's file.
+// The settings that flags of `isthmus run` override. They let a deployment, such as the Helm chart, set what
+// its probes need without editing the user's file.
 import type * as v from "valibot";
 import type { wholeSchema } from "./schema.ts";
 
@@ -15,7 +15,9 @@ export interface Overrides {
 
 type File = v.InferOutput<typeof wholeSchema>;
 
-/** Applies the overrides to a file that has passed the schema, so that they cannot make an invalid file load. */
+/**
+ * Applies the overrides to a file that has passed the schema, so that they cannot make an invalid file load.
+ */
 export function withOverrides(file: File, overrides: Overrides = {}): File {
   const { adminListenHost: host, adminListenPort: port, adminHosts = [], watchConfig } = overrides;
   const turnsOn = host !== undefined || port !== undefined;

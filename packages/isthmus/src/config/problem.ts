@@ -8,9 +8,14 @@ export interface ConfigProblem {
   readonly line: number;
   /** The first column is 1. */
   readonly column: number;
-  /** The value's path, such as `clusters.shop.cookie` or `routes[0].to`. It is empty for the file as a whole. */
+  /**
+   * The value's path, such as `clusters.shop.cookie` or `routes[0].to`. It is empty for the file as a whole.
+   */
   readonly key: string;
-  /** What is wrong and how to fix it. The message is printed after the key, so it starts with a verb: "must be a number." */
+  /**
+   * What is wrong and how to fix it. The message is printed after the key, so it starts with a verb: "must be
+   * a number."
+   */
   readonly message: string;
   /** For a warning, the name by which `accept_warnings` accepts it. */
   readonly name?: string;

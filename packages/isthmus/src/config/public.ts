@@ -1,10 +1,14 @@
-// The public types and functions of the configuration loader. Programs that were written before function routes existed expect every
-// route to have a `name`. To keep these programs compiling, the route type is a type parameter whose default has a `name`.
+// The public types and functions of the configuration loader. Programs that were written before function
+// routes existed expect every route to have a `name`. To keep these programs compiling, the route type is a
+// type parameter whose default has a `name`.
 import type { AnyRouteOptions, RouteOptions } from "@isthmus/bridge";
 import * as config from "./config.ts";
 import type { LoadOptions } from "./load.ts";
 
-/** A checked isthmus.yaml, ready to run. If your files have function routes, declare it as `BridgeConfig<AnyRouteOptions>`. */
+/**
+ * A checked isthmus.yaml, ready to run. If your files have function routes, declare it as
+ * `BridgeConfig<AnyRouteOptions>`.
+ */
 export interface BridgeConfig<Route extends AnyRouteOptions = RouteOptions> extends config.BridgeConfig {
   /** Every route of the file, in order. A function route has no `name`. */
   readonly routes: readonly Route[];

@@ -1,5 +1,6 @@
-// Building blocks for the schemas of isthmus.yaml and form.yaml: maps, lists, names and secrets. The schemas of single values (`flag`,
-// `whole`, `oneOf` and so on) come from `@isthmus/strategies`. Every error message is printed after the key's name.
+// Building blocks for the schemas of isthmus.yaml and form.yaml: maps, lists, names and secrets. The schemas
+// of single values (`flag`, `whole`, `oneOf` and so on) come from `@isthmus/strategies`. Every error message
+// is printed after the key's name.
 import {
   about,
   accepted,
@@ -63,7 +64,9 @@ function unknownKey(key: string, entries: v.ObjectEntries): string {
   return REMOVED_KEYS.get(key) ?? `is not a key here. ${hint}`;
 }
 
-/** Other names that people may use for a key, taken from Erlang, Node.js or another section of our own file. */
+/**
+ * Other names that people may use for a key, taken from Erlang, Node.js or another section of our own file.
+ */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["certfile", "certificate"],
   ["keyfile", "key"],
@@ -74,7 +77,10 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["rules", "policy"],
 ]);
 
-/** Guesses which known keys the user meant by `key`. A singular form or an abbreviation is preferred over a typo. */
+/**
+ * Guesses which known keys the user meant by `key`. A singular form or an abbreviation is preferred over a
+ * typo.
+ */
 export function likelyKeys(key: string, known: readonly string[]): string[] {
   const word = snakeCase(key).replaceAll("-", "_");
   const exact = [word, SYNONYMS.get(word)].find((one) => one !== undefined && known.includes(one));
@@ -109,7 +115,10 @@ export const mapOf = <T extends v.GenericSchema>(
     v.record(names, value),
   );
 
-/** Chooses one of two schemas by looking at the input. Unlike a union, it reports only the problems of the chosen schema. */
+/**
+ * Chooses one of two schemas by looking at the input. Unlike a union, it reports only the problems of the
+ * chosen schema.
+ */
 export const either = <A extends v.GenericSchema, B extends v.GenericSchema>(
   test: (input: unknown) => boolean,
   yes: A,
@@ -128,7 +137,9 @@ export const textOrFalse = (what: string) =>
     textOf(`${what}, or false`),
   );
 
-/** Builds one snake_case schema entry for each limit in `defaults`. `facts` holds the limits' descriptions. */
+/**
+ * Builds one snake_case schema entry for each limit in `defaults`. `facts` holds the limits' descriptions.
+ */
 export const limitsOf = <T extends object>(
   defaults: T,
   min: number,
@@ -208,12 +219,17 @@ export const shutdownEntries = {
   ),
 };
 
-/** The result of {@link withoutUndefined}: every field of `T` that may be undefined becomes an optional field. */
+/**
+ * The result of {@link withoutUndefined}: every field of `T` that may be undefined becomes an optional field.
+ */
 export type Given<T> = { readonly [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
   readonly [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined>;
 };
 
-/** Removes the fields whose value is undefined, because many option types allow a field to be missing but not to be undefined. */
+/**
+ * Removes the fields whose value is undefined, because many option types allow a field to be missing but not
+ * to be undefined.
+ */
 export function withoutUndefined<T extends object>(fields: T): Given<T> {
   return Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined),
@@ -221,8 +237,9 @@ export function withoutUndefined<T extends object>(fields: T): Given<T> {
 }
 
 /**
- * Like {@link withoutUndefined}, but it does not compile if a field is not one of `Options`. TypeScript checks
- * that only for fields that are written out, so a key of the file could pass through a spread and do nothing.
+ * Like {@link withoutUndefined}, but it does not compile if a field is not one of `Options`. TypeScript
+ * checks that only for fields that are written out, so a key of the file could pass through a spread and do
+ * nothing.
  */
 export function fieldsOf<Options>() {
   return <T extends object>(fields: T & Record<Exclude<keyof T, keyof Options>, never>): Given<T> =>

@@ -1,4 +1,5 @@
-// Inspects valibot schemas. Error messages, the JSON schema and the reference documentation are all derived from these schemas.
+// Inspects valibot schemas. Error messages, the JSON schema and the reference documentation are all derived
+// from these schemas.
 import type { OptionFacts } from "@isthmus/strategies/internal";
 import type { OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
@@ -7,7 +8,10 @@ import type * as v from "valibot";
 export interface Shape extends OptionFacts {
   readonly type: string;
   readonly kind: "schema" | "validation" | "transformation";
-  /** Whether the value is one name or pattern. Such values get an extra check, because a list written as one string would pass as a name. */
+  /**
+   * Whether the value is one name or pattern. Such values get an extra check, because a list written as one
+   * string would pass as a name.
+   */
   readonly isName?: boolean;
   readonly wrapped?: Shape;
   readonly default?: unknown;
@@ -26,7 +30,9 @@ export function keysAt(schema: v.GenericSchema, path: OptionPath): string[] {
   return shapesAt(schema, path).flatMap(({ entries = {} }) => Object.keys(entries));
 }
 
-/** Every shape that the value at `path` may have. The result is empty if the schema does not know the path. */
+/**
+ * Every shape that the value at `path` may have. The result is empty if the schema does not know the path.
+ */
 export function shapesAt(schema: v.GenericSchema, path: OptionPath): Shape[] {
   let found = alternatives(schema as unknown as Shape);
   for (const key of path)

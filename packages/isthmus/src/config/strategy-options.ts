@@ -1,5 +1,6 @@
-// Prepares a strategy's options. The strategy validates its own options, but knows nothing about the configuration file. So this
-// module resolves relative paths against the file's folder, and restores the original spelling of numbers.
+// Prepares a strategy's options. The strategy validates its own options, but knows nothing about the
+// configuration file. So this module resolves relative paths against the file's folder, and restores the
+// original spelling of numbers.
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import type { OptionSchemas } from "@isthmus/strategies";
@@ -10,7 +11,10 @@ import type { ConfigReader } from "./reader.ts";
 import { isRecord } from "./schema-types.ts";
 import type { Shape } from "./shapes.ts";
 
-/** Returns the options to pass to the strategy. Invalid options are left unchanged, so that the strategy reports them. */
+/**
+ * Returns the options to pass to the strategy. Invalid options are left unchanged, so that the strategy
+ * reports them.
+ */
 export function strategyOptions(
   reader: ConfigReader,
   specs: OptionSchemas,
@@ -28,8 +32,8 @@ export function strategyOptions(
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    // Warn about a list written as one string, but only if the option expects an array. For other options, the strategy
-    // may split the string itself.
+    // Warn about a list written as one string, but only if the option expects an array. For other options,
+    // the strategy may split the string itself.
     const isList = options?.some((one) => typeof one === "object" && one.type === "array");
     if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
@@ -38,8 +42,9 @@ export function strategyOptions(
 }
 
 /**
- * Resolves a path relative to the configuration's folder. Earlier versions resolved paths relative to the working
- * directory. For compatibility, a file that exists only in the working directory is still used, with a warning.
+ * Resolves a path relative to the configuration's folder. Earlier versions resolved paths relative to the
+ * working directory. For compatibility, a file that exists only in the working directory is still used, with
+ * a warning.
  */
 function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (name === "" || name.startsWith("file:")) return name;
@@ -49,7 +54,8 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (isAbsolute(name) || old === path) return path;
   const rule = "Relative paths start from the configuration's folder.";
   if (!existsSync(old)) {
-    // The file may be created later. Warn anyway, because the program that creates it may write to the working directory.
+    // The file may be created later. Warn anyway, because the program that creates it may write to the
+    // working directory.
     if (!reader.withoutSecrets && !existsSync(path))
       reader.warn(at, `refers to ${path}, which does not exist. ${rule}`, "missing_file");
     return path;
@@ -71,8 +77,8 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
 }
 
 /**
- * Resolves the path of a command's program. A name without a slash is left for the PATH lookup. Arguments and shell commands are not
- * changed, because we cannot tell which parts are paths.
+ * Resolves the path of a command's program. A name without a slash is left for the PATH lookup. Arguments and
+ * shell commands are not changed, because we cannot tell which parts are paths.
  */
 function withProgramResolved(
   reader: ConfigReader,
@@ -85,7 +91,10 @@ function withProgramResolved(
   return [resolved(reader, program, at), ...args];
 }
 
-/** Restores the original spelling of values such as `012345678901` and `1.10`, which lose their zeros when YAML reads them as numbers. */
+/**
+ * Restores the original spelling of values such as `012345678901` and `1.10`, which lose their zeros when
+ * YAML reads them as numbers.
+ */
 function asWritten(
   reader: ConfigReader,
   map: Record<string, unknown>,

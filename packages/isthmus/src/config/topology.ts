@@ -54,7 +54,8 @@ export async function readTopology(
   path: OptionPath,
   canBeDialed = true,
 ): Promise<TopologyConfig> {
-  // For compatibility with earlier releases, setting `guard` or `compat` also makes the topology disconnect removed nodes.
+  // For compatibility with earlier releases, setting `guard` or `compat` also makes the topology disconnect
+  // removed nodes.
   const closes = guard !== undefined || compat;
   return {
     strategy,

@@ -1,7 +1,7 @@
 // The `tracing` section. Settings that it leaves out come from the OpenTelemetry environment variables.
 //
-// A mistake in the file is an error. An invalid environment variable is ignored with a warning, as the OpenTelemetry specification
-// requires, because such variables are often shared by many programs.
+// A mistake in the file is an error. An invalid environment variable is ignored with a warning, as the
+// OpenTelemetry specification requires, because such variables are often shared by many programs.
 
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
@@ -71,8 +71,8 @@ export function readTracing(
 }
 
 /**
- * Reads the sampling ratio from `OTEL_TRACES_SAMPLER`. The bridge always follows the caller's sampling decision, so a sampler's
- * `parentbased_` prefix makes no difference.
+ * Reads the sampling ratio from `OTEL_TRACES_SAMPLER`. The bridge always follows the caller's sampling
+ * decision, so a sampler's `parentbased_` prefix makes no difference.
  */
 function readSampler(variables: Variables): number | undefined {
   const sampler = variables.word("OTEL_TRACES_SAMPLER")?.replace(/^parentbased_/, "");
@@ -131,7 +131,10 @@ function readTimeout(variables: Variables, name: string): number | undefined {
   return Math.min(Number(ms) || MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
 }
 
-/** Whether `OTEL_TRACES_EXPORTER` turns exporting off. The variable is a list of exporters, and the bridge supports only `otlp`. */
+/**
+ * Whether `OTEL_TRACES_EXPORTER` turns exporting off. The variable is a list of exporters, and the bridge
+ * supports only `otlp`.
+ */
 function isExportOff(variables: Variables): boolean {
   const exporters = variables.word("OTEL_TRACES_EXPORTER")?.split(/\s*,\s*/) ?? ["otlp"];
   if (exporters.includes("otlp")) return false;
@@ -182,7 +185,10 @@ function readHeaders(
   return Object.fromEntries(all);
 }
 
-/** Reads the OpenTelemetry variables. An empty variable counts as unset. Messages never show a value, because it may be a secret. */
+/**
+ * Reads the OpenTelemetry variables. An empty variable counts as unset. Messages never show a value, because
+ * it may be a secret.
+ */
 class Variables {
   readonly #reader: ConfigReader;
   readonly #env: Sources["env"];
@@ -207,8 +213,8 @@ class Variables {
   }
 
   /**
-   * Returns the name of the environment variable for an exporter setting. `OTEL_EXPORTER_OTLP_TRACES_*` takes precedence over
-   * `OTEL_EXPORTER_OTLP_*`.
+   * Returns the name of the environment variable for an exporter setting. `OTEL_EXPORTER_OTLP_TRACES_*` takes
+   * precedence over `OTEL_EXPORTER_OTLP_*`.
    */
   ofExporter(setting: string): string {
     const own = `OTEL_EXPORTER_OTLP_TRACES_${setting}`;

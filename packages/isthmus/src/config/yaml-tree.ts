@@ -1,6 +1,6 @@
-// Turns a YAML document into a tree in which aliases and merge keys are resolved, and every value still knows its position. An alias
-// shares the subtree of its anchor, so building takes linear time. The library's own conversion forgets positions, and searches the
-// whole document for each alias.
+// Turns a YAML document into a tree in which aliases and merge keys are resolved, and every value still knows
+// its position. An alias shares the subtree of its anchor, so building takes linear time. The library's own
+// conversion forgets positions, and searches the whole document for each alias.
 import { isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
 import type { HeapRoom } from "./heap-room.ts";
 import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } from "./yaml-syntax.ts";
@@ -8,8 +8,8 @@ import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } f
 /** The most values that a file may have once its aliases are expanded. */
 export const MAX_VALUES = 1_000_000;
 /**
- * A long string counts as several values towards `MAX_VALUES`, one for every `CHARACTERS_PER_VALUE` characters. The
- * reason is that the whole string is processed again for each alias that refers to it.
+ * A long string counts as several values towards `MAX_VALUES`, one for every `CHARACTERS_PER_VALUE`
+ * characters. The reason is that the whole string is processed again for each alias that refers to it.
  */
 const CHARACTERS_PER_VALUE = 32;
 
@@ -34,7 +34,10 @@ export interface Tree {
   readonly entries?: ReadonlyMap<string, { readonly keyAt: number; readonly value: Tree }> | undefined;
 }
 
-/** The placeholder for a key that is itself a map or list. YAML produces such a key for an unquoted `{{ template }}`. */
+/**
+ * The placeholder for a key that is itself a map or list. YAML produces such a key for an unquoted
+ * `{{ template }}`.
+ */
 export const COMPLEX_KEY = "{...}";
 
 export class TreeBuilder {
@@ -83,8 +86,8 @@ export class TreeBuilder {
   }
 
   /**
-   * Collects a map's entries and applies merge keys (`<<`). The map's own keys override merged keys, and earlier merges override later
-   * merges.
+   * Collects a map's entries and applies merge keys (`<<`). The map's own keys override merged keys, and
+   * earlier merges override later merges.
    */
   #entries(map: YAMLMap, at: number): NonNullable<Tree["entries"]> {
     const entries = new Map<string, { keyAt: number; value: Tree }>();

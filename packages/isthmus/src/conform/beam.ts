@@ -1,5 +1,5 @@
-// Starts the echo process (see run.ts) over rpc. This works only on a BEAM. For other nodes, the user provides the
-// process.
+// Starts the echo process (see run.ts) over rpc. This works only on a BEAM. For other nodes, the user
+// provides the process.
 
 import { type Term, Tuple } from "@isthmus/etf";
 import { bytesFrom, type Peer, same } from "./peer.ts";
@@ -15,8 +15,8 @@ export interface Beam {
 }
 
 /**
- * The Erlang source of the echo process. It is interpreted, so no module has to be loaded. The echo process and the
- * workers that it spawns exit when the process `Owner` exits.
+ * The Erlang source of the echo process. It is interpreted, so no module has to be loaded. The echo process
+ * and the workers that it spawns exit when the process `Owner` exits.
  */
 const ECHO = `(fun() ->
   Start = fun Start() ->

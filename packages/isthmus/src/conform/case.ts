@@ -3,8 +3,8 @@ import type { Trial } from "./trial.ts";
 /** One test case of `isthmus conform`. */
 export interface Case {
   /**
-   * The case's number, such as `7.35` for a case in section 7. Numbers never change and are never reused, because users
-   * pass them to `--skip`.
+   * The case's number, such as `7.35` for a case in section 7. Numbers never change and are never reused,
+   * because users pass them to `--skip`.
    */
   readonly number: string;
   /** The title of the case: a sentence that describes how OTP behaves. */
@@ -38,8 +38,8 @@ export interface Section {
 }
 
 /**
- * The `since` value of a case that every supported release passes. OTP 23 is the oldest, because the cases use its
- * handshake.
+ * The `since` value of a case that every supported release passes. OTP 23 is the oldest, because the cases
+ * use its handshake.
  */
 export const ALWAYS = "23";
 

@@ -48,8 +48,8 @@ export interface Control {
 }
 
 /**
- * Each row has the operation code, name, kind, fields and required flag. A `+` means that a payload follows the control
- * message.
+ * Each row has the operation code, name, kind, fields and required flag. A `+` means that a payload follows
+ * the control message.
  */
 const ROWS = [
   [1, "LINK", "link", "from to"],

@@ -60,8 +60,8 @@ export async function readAcknowledgement(wire: Wire, local: Local, ours: number
 }
 
 /**
- * Runs a whole handshake as the connecting side. If the node already has a connection from our name, we ask it to
- * replace that connection.
+ * Runs a whole handshake as the connecting side. If the node already has a connection from our name, we ask
+ * it to replace that connection.
  */
 export async function initiate(wire: Wire, local: Local): Promise<Identity> {
   wire.frame(nameMessage(local));

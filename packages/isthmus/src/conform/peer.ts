@@ -13,7 +13,10 @@ export class NotAsked extends Error {}
 
 /** A distribution header without atoms. */
 export const HEADER = raw(131, 68, 0);
-/** The maximum number of received signals that may wait for a case to consume them. Only a faulty node sends this many. */
+/**
+ * The maximum number of received signals that may wait for a case to consume them. Only a faulty node sends
+ * this many.
+ */
 const MAX_WAITING = 10_000;
 
 export function termOf(part: Part): Term {
@@ -84,7 +87,10 @@ export class Peer {
     return pid(this.local.name, id, 0, this.local.creation);
   }
 
-  /** A pid on the tested node that belongs to no process. It has the highest id and serial that OTP 25 accepts. */
+  /**
+   * A pid on the tested node that belongs to no process. It has the highest id and serial that OTP 25
+   * accepts.
+   */
   get missing(): Buffer {
     return pid(this.node.name, 0x7fff, 0x1fff, this.node.creation);
   }
@@ -155,7 +161,10 @@ export class Peer {
     return (body as Tuple).elements[1]!;
   }
 
-  /** Waits for the first signal of this kind that has the fields in `key`, and checks that it also has the fields in `rest`. */
+  /**
+   * Waits for the first signal of this kind that has the fields in `key`, and checks that it also has the
+   * fields in `rest`.
+   */
   async expect(kind: Kind, key: Fields, rest: Fields = {}): Promise<Signal> {
     const signal = await this.take(`the signal "${kind}"`, matching(kind, key));
     for (const [field, part] of Object.entries(rest))
@@ -168,7 +177,10 @@ export class Peer {
     return this.#waiting.some(matches);
   }
 
-  /** Waits for a matching signal and consumes it. @throws Deviation if the connection closes or the wait times out */
+  /**
+   * Waits for a matching signal and consumes it.
+   * @throws Deviation if the connection closes or the wait times out
+   */
   async take(awaited: string, matches: (signal: Signal) => boolean): Promise<Signal> {
     const { timeoutMs } = this.wire;
     for (const end = Date.now() + timeoutMs; ; ) {

@@ -37,8 +37,8 @@ export function describeResult(result: Result, allBytes: boolean): string {
 }
 
 /**
- * Picks the messages that are most likely to explain a failure. These are the last messages of two connections: the
- * most recently opened and the most recently used.
+ * Picks the messages that are most likely to explain a failure. These are the last messages of two
+ * connections: the most recently opened and the most recently used.
  */
 function lastOf(bytes: readonly Line[]): readonly Line[] {
   const newest = Math.max(...bytes.map(({ connection }) => connection));
@@ -78,8 +78,8 @@ export function summary({ node, results }: Report): string {
 }
 
 /**
- * Formats a Markdown table with a row per section and a column per node. Each cell shows how many cases passed, and
- * lists the failed cases.
+ * Formats a Markdown table with a row per section and a column per node. Each cell shows how many cases
+ * passed, and lists the failed cases.
  */
 export function table(sections: readonly Section[], reports: readonly Report[]): string {
   const cell = ({ cases }: Section, report: Report): string => {

@@ -1,5 +1,6 @@
-// Runs `isthmus conform`. We act as a node, send the tested node valid and invalid bytes, and compare its reactions
-// with OTP's. Many cases need an "echo process" on that node, which answers each `gen_server:call` with the request.
+// Runs `isthmus conform`. We act as a node, send the tested node valid and invalid bytes, and compare its
+// reactions with OTP's. Many cases need an "echo process" on that node, which answers each `gen_server:call`
+// with the request.
 
 import { flagNames } from "@isthmus/dist-handshake";
 import { isIsthmusError } from "@isthmus/wire";
@@ -79,7 +80,8 @@ export async function runCases(options: RunOptions): Promise<Report> {
         verdict = notAsked("This case crashes some nodes. Run it with --dangerous.");
       else {
         verdict = await judge(trial, one.ask).finally(() => trial.end());
-        // A crash also closes the connection and could look like a pass, so check that the node still answers.
+        // A crash also closes the connection and could look like a pass, so check that the node still
+        // answers.
         const after = await tidyUp(subject, trial.workers);
         if (after !== undefined) {
           endedBy = number;
@@ -128,13 +130,17 @@ async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<str
       if (subject.process !== undefined) await trial.answers(peer);
       await peer.close();
     });
-  // Try a second time, with a new node name. The node may be busy, or may not have dropped our previous connection yet.
+  // Try a second time, with a new node name. The node may be busy, or may not have dropped our previous
+  // connection yet.
   const verdict = (await attempt()).outcome === "passed" ? undefined : await attempt();
   await trial.end();
   return verdict?.reason;
 }
 
-/** Makes the first connection and finds out what kind of node this is. On a BEAM the connection stays open, to keep the echo process alive. */
+/**
+ * Makes the first connection and finds out what kind of node this is. On a BEAM the connection stays open, to
+ * keep the echo process alive.
+ */
 async function inspectNode(
   options: RunOptions,
 ): Promise<{ subject: Subject; facts: NodeFacts; beam: Beam | undefined; first: Trial }> {

@@ -26,8 +26,8 @@ export const SECTIONS: readonly Section[] = [
 ];
 
 /**
- * Returns the numbers of the cases that a value of `--only` or `--skip` selects. The value is a case number, a section
- * number or a section name.
+ * Returns the numbers of the cases that a value of `--only` or `--skip` selects. The value is a case number,
+ * a section number or a section name.
  */
 export function numbersOf(word: string): string[] {
   return SECTIONS.flatMap(({ name, cases }) =>

@@ -1,5 +1,5 @@
-// Builds terms directly as bytes in the external term format, without the version byte 131. The cases cannot use a
-// normal encoder, because they need to choose the tags and to build invalid terms.
+// Builds terms directly as bytes in the external term format, without the version byte 131. The cases cannot
+// use a normal encoder, because they need to choose the tags and to build invalid terms.
 
 /** A term, given as its encoded bytes, as an integer, or as a string that stands for an atom. */
 export type Part = Buffer | number | bigint | string;

@@ -11,8 +11,8 @@ export interface Line {
   readonly meaning: string;
   readonly length: number;
   /**
-   * The first bytes of the message, including the length prefix. Digests are shown as `xx`, because a digest and its
-   * challenge allow brute-forcing the cookie.
+   * The first bytes of the message, including the length prefix. Digests are shown as `xx`, because a digest
+   * and its challenge allow brute-forcing the cookie.
    */
   readonly hex: string;
 }
@@ -29,11 +29,13 @@ export class Transcript {
   connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
     const connection = ++this.#connections;
     let flags = -1n;
-    /** Whether we have sent the node a challenge. From then on, any handshake message may contain a digest. */
+    /**
+     * Whether we have sent the node a challenge. From then on, any handshake message may contain a digest.
+     */
     let isChallenged = false;
     /**
-     * The side that opened the connection. The tag "N" means a name message from this side, but a challenge from the
-     * other side.
+     * The side that opened the connection. The tag "N" means a name message from this side, but a challenge
+     * from the other side.
      */
     let dialer: Line["from"] | undefined;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
@@ -45,8 +47,8 @@ export class Transcript {
         const tag = message.toString("latin1", 0, 1);
         isChallenged ||= from === "kit" && (tag === "r" || (tag === "N" && flags !== -1n));
         if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
-        // A faulty node may send its digest under the wrong tag, so mask every message that is not known to be
-        // harmless.
+        // A faulty node may send its digest under the wrong tag, so mask every message that is not known to
+        // be harmless.
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
         dialer ??= from;

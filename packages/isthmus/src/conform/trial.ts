@@ -35,7 +35,10 @@ export interface Access {
 
 /** The node under test. */
 export interface Subject extends Access {
-  /** The prefix of our node names. The names are not random, because a BEAM stores each name as an atom that is never freed. */
+  /**
+   * The prefix of our node names. The names are not random, because a BEAM stores each name as an atom that
+   * is never freed.
+   */
   readonly prefix: string;
   /** The host part of our node names, and the address at which the tested node can reach us. */
   readonly home: { readonly name: string; readonly address: string };
@@ -46,7 +49,10 @@ export interface Subject extends Access {
   readonly tickSeconds: number;
 }
 
-/** The distribution flags that we announce by default. A case that needs distribution headers adds the flags for them. */
+/**
+ * The distribution flags that we announce by default. A case that needs distribution headers adds the flags
+ * for them.
+ */
 export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
 /** Our creation has its highest bit set, to catch nodes that store it in a signed integer. */
 const CREATION = 0x8765_4321;
@@ -61,7 +67,9 @@ const GRACE_MS = 250;
 /** The minimum time to wait before concluding that a node is down or cannot reach us. */
 export const MIN_WAIT_MS = 5000;
 
-/** Chooses the host part of our node names, and our address, based on the addresses of a socket to the node. */
+/**
+ * Chooses the host part of our node names, and our address, based on the addresses of a socket to the node.
+ */
 export function homeFor(node: string, { localAddress = "", remoteAddress = "" }: Socket): Subject["home"] {
   const { host } = parseNodeName(node);
   if (localAddress === remoteAddress || remoteAddress.startsWith("127."))
@@ -127,7 +135,10 @@ export class Trial {
     return new Peer(wire, local, await initiate(wire, local));
   }
 
-  /** Runs `ask` for each variant, and stops at the first failure. Variants that do not apply to this node are skipped. */
+  /**
+   * Runs `ask` for each variant, and stops at the first failure. Variants that do not apply to this node are
+   * skipped.
+   */
   async each<T>(variants: Readonly<Record<string, T>>, ask: (variant: T) => Promise<void>): Promise<void> {
     const leftOut: NotAsked[] = [];
     for (const [name, variant] of Object.entries(variants)) {
@@ -180,7 +191,8 @@ export class Trial {
   }
 
   /**
-   * Makes a call and waits for the reply, which proves that the node has read all earlier frames on this connection.
+   * Makes a call and waits for the reply, which proves that the node has read all earlier frames on this
+   * connection.
    * @throws NotAsked if the node has no echo process and does not answer pings
    */
   async answers(peer: Peer): Promise<void> {
@@ -215,9 +227,10 @@ export class Trial {
   }
 
   /**
-   * Makes the tested node connect to us. We listen as the node `local`, and ask the echo process to send `{hello, 1}`
-   * to the name `inbox` on our node.
-   * @returns a function that waits for the next incoming connection. No handshake has run on that connection yet
+   * Makes the tested node connect to us. We listen as the node `local`, and ask the echo process to send
+   * `{hello, 1}` to the name `inbox` on our node.
+   * @returns a function that waits for the next incoming connection. No handshake has run on that connection
+   * yet
    */
   async dialed(local: Local): Promise<() => Promise<Wire>> {
     const { home, epmdPort, tls, timeoutMs } = this.subject;

@@ -1,5 +1,6 @@
-// Finds what `isthmus form` would refuse in a converted topology. A strategy stops at its first problem, so each option is
-// checked by itself. The value of an environment variable is not known yet, and is left to `isthmus form`.
+// Finds what `isthmus form` would refuse in a converted topology. A strategy stops at its first problem, so
+// each option is checked by itself. The value of an environment variable is not known yet, and is left to
+// `isthmus form`.
 
 import type { StrategyFactory } from "@isthmus/strategies";
 import { optionNames, readOptions, snakeCase } from "@isthmus/strategies/internal";

@@ -5,7 +5,8 @@ export type Options = Record<string, unknown>;
 const OLD_GROUP = "230.1.1.251";
 
 /**
- * Picks the Isthmus strategy that replaces a libcluster strategy, and adjusts the options to keep the same behaviour.
+ * Picks the Isthmus strategy that replaces a libcluster strategy, and adjusts the options to keep the same
+ * behaviour.
  * @param old whether the project's libcluster is older than 3.3
  */
 export function port(module: string, options: Options, old?: boolean) {

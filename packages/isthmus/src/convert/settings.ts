@@ -1,5 +1,5 @@
-// Reads an application's libcluster settings, either by interpreting its source with the .exs files in this folder, or
-// by asking a running node.
+// Reads an application's libcluster settings, either by interpreting its source with the .exs files in this
+// folder, or by asking a running node.
 
 import { type ExecFileException, execFile } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -17,8 +17,8 @@ export interface Settings {
   /** Comments for the top of the generated file. */
   readonly notes: readonly string[];
   /**
-   * Topologies that the application defines only under some condition, each paired with that condition. They appear in
-   * the generated file as comments.
+   * Topologies that the application defines only under some condition, each paired with that condition. They
+   * appear in the generated file as comments.
    */
   readonly others: readonly (readonly [condition: string, topologies: Term])[];
   /** The version of libcluster, if it is known. */
@@ -42,8 +42,8 @@ const PARTS = [
 const MAX_SECONDS = 120;
 const MAX_MEMORY_MIB = 1024;
 /**
- * Emulator flags that cap the BEAM's memory. All allocators share one fixed-size area, so the cap also stops a single
- * huge allocation.
+ * Emulator flags that cap the BEAM's memory. All allocators share one fixed-size area, so the cap also stops
+ * a single huge allocation.
  */
 const MEMORY_FLAGS = `+MMscs ${MAX_MEMORY_MIB} +MMsco true +MMscrpm false +Musac false`;
 const ADVICE =
@@ -52,8 +52,8 @@ const ADVICE =
 /**
  * Finds a project's libcluster settings by running our interpreter on its source. This needs `elixir`.
  * @param given a configuration file, a module's file, or a project folder
- * @param env the values of `--env`: `NAME=VALUE`, or `NAME` for an unset variable. Variables that are not listed appear
- * as `${NAME}` in the output
+ * @param env the values of `--env`: `NAME=VALUE`, or `NAME` for an unset variable. Variables that are not
+ * listed appear as `${NAME}` in the output
  * @throws IsthmusError `CONFIG_UNREADABLE`, `ELIXIR_MISSING`, `ELIXIR_INVALID`, `ELIXIR_FAILED`
  */
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {

@@ -9,11 +9,14 @@ export interface BeamFacts {
   /** The node's OTP release. */
   readonly release: number;
   /**
-   * Whether `global` prevents overlapping partitions (`prevent_overlapping_partitions`, since OTP 25). If so, closing
-   * one connection makes other nodes disconnect too.
+   * Whether `global` prevents overlapping partitions (`prevent_overlapping_partitions`, since OTP 25). If so,
+   * closing one connection makes other nodes disconnect too.
    */
   readonly preventsOverlap: boolean;
-  /** The only kind of address that the node can dial. Undefined if it can dial both, or has a carrier that we do not know. */
+  /**
+   * The only kind of address that the node can dial. Undefined if it can dial both, or has a carrier that we
+   * do not know.
+   */
   readonly ipFamily: 4 | 6 | undefined;
 }
 
@@ -26,8 +29,8 @@ const CHANGED = atom("changed");
 const SIGNAL = atom("signal");
 
 /**
- * Calls to the local BEAM node through `erpc` or `rpc`. The calls use only OTP's own functions, so no code has to be
- * loaded onto the node.
+ * Calls to the local BEAM node through `erpc` or `rpc`. The calls use only OTP's own functions, so no code
+ * has to be loaded onto the node.
  */
 export class BeamCalls {
   readonly #hidden: HiddenNode;
@@ -47,7 +50,10 @@ export class BeamCalls {
     this.node = node;
   }
 
-  /** Lists the node's visible and hidden connections, except the connection to our own node. @throws IsthmusError */
+  /**
+   * Lists the node's visible and hidden connections, except the connection to our own node.
+   * @throws IsthmusError
+   */
   async connected(signal: AbortSignal): Promise<string[]> {
     const names = nodeNames(await this.#call(signal, ASK_MS, "erlang", "nodes", [atom("connected")]));
     if (names === undefined) throw this.#unexpected("erlang:nodes/1");
@@ -86,14 +92,17 @@ export class BeamCalls {
     );
   }
 
-  /** Calls `erlang:disconnect_node(Peer)`, which returns once the connection is closed. @throws IsthmusError */
+  /**
+   * Calls `erlang:disconnect_node(Peer)`, which returns once the connection is closed.
+   * @throws IsthmusError
+   */
   async disconnect(peer: string, signal: AbortSignal): Promise<void> {
     await this.#call(signal, ASK_MS, "erlang", "disconnect_node", [atom(peer)]);
   }
 
   /**
-   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) tells those nodes that the disconnect is
-   * deliberate, so they stay connected to each other.
+   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) tells those nodes that the
+   * disconnect is deliberate, so they stay connected to each other.
    * @throws IsthmusError
    */
   async leave(signal: AbortSignal): Promise<void> {
@@ -114,9 +123,9 @@ export class BeamCalls {
   }
 
   /**
-   * Resolves at the local node's next `nodeup` or `nodedown` event, including events for hidden nodes. It spawns a
-   * process on the local node that subscribes to these events and exits at the first event. The process cannot leak,
-   * because losing our connection also causes a `nodedown`.
+   * Resolves at the local node's next `nodeup` or `nodedown` event, including events for hidden nodes. It
+   * spawns a process on the local node that subscribes to these events and exits at the first event. The
+   * process cannot leak, because losing our connection also causes a `nodedown`.
    * @returns false when the local node cannot run this process, in which case the caller must poll
    */
   async changed(signal: AbortSignal): Promise<boolean> {
@@ -187,7 +196,10 @@ function charlist(term: Term | undefined): string | undefined {
   return (term as readonly Term[]).map((code) => String.fromCharCode(Number(code))).join("");
 }
 
-/** Reads an answer of `init:get_argument/1`, which is `{ok, [["false"]]}` for a flag with one value, or `error`. */
+/**
+ * Reads an answer of `init:get_argument/1`, which is `{ok, [["false"]]}` for a flag with one value, or
+ * `error`.
+ */
 function flagValues(answer: Term): (string | undefined)[] {
   const uses = answer instanceof Tuple ? answer.elements[1] : undefined;
   return Array.isArray(uses) ? (uses as Term[][]).flat().map(charlist) : [];

@@ -1,7 +1,10 @@
 import { printable } from "../log.ts";
 import type { FormConfig } from "./config.ts";
 
-/** Describes what a configuration of `isthmus form` does, for `isthmus check`. It does not include the warnings. */
+/**
+ * Describes what a configuration of `isthmus form` does, for `isthmus check`. It does not include the
+ * warnings.
+ */
 export function describeFormConfig({ node, topologies }: FormConfig): string {
   return [
     "local node",

@@ -29,8 +29,8 @@ export interface LocalNodeListener {
 const DEFAULT_INTERVAL_MS = 5000;
 
 /**
- * Tracks the connections of the local BEAM node. The list is refreshed after each `nodeup` and `nodedown` event on that
- * node, and also periodically in case an event was missed.
+ * Tracks the connections of the local BEAM node. The list is refreshed after each `nodeup` and `nodedown`
+ * event on that node, and also periodically in case an event was missed.
  */
 export class LocalNode {
   readonly calls: BeamCalls;
@@ -62,8 +62,8 @@ export class LocalNode {
   }
 
   /**
-   * The nodes that the local node is connected to, including hidden nodes other than our own. Empty while the local
-   * node is down.
+   * The nodes that the local node is connected to, including hidden nodes other than our own. Empty while the
+   * local node is down.
    */
   get connected(): ReadonlySet<string> {
     return this.#connected;
@@ -84,8 +84,8 @@ export class LocalNode {
   }
 
   /**
-   * Connects the local node to `peer`. @throws IsthmusError `PEER_UNREACHABLE`, `LOCAL_NODE_DOWN`, or any error from
-   * the remote call
+   * Connects the local node to `peer`. @throws IsthmusError `PEER_UNREACHABLE`, `LOCAL_NODE_DOWN`, or any
+   * error from the remote call
    */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
     await withAnySignal([signal, this.#within()], (both) => this.calls.connect(peer, both));
@@ -93,7 +93,8 @@ export class LocalNode {
   }
 
   /**
-   * Disconnects the local node from `peer`. @throws IsthmusError `LOCAL_NODE_DOWN`, or any error from the remote call
+   * Disconnects the local node from `peer`. @throws IsthmusError `LOCAL_NODE_DOWN`, or any error from the
+   * remote call
    */
   async disconnect(peer: string): Promise<void> {
     await this.calls.disconnect(peer, this.#within());
@@ -106,8 +107,8 @@ export class LocalNode {
   }
 
   /**
-   * The nodes that `peer` is connected to; see {@link BeamCalls.nodesOf}. @throws IsthmusError `LOCAL_NODE_DOWN`, or
-   * any error from the remote call
+   * The nodes that `peer` is connected to; see {@link BeamCalls.nodesOf}. @throws IsthmusError
+   * `LOCAL_NODE_DOWN`, or any error from the remote call
    */
   nodesOf(peer: string, ms: number): Promise<string[] | undefined> {
     return this.calls.nodesOf(peer, ms, this.#within());
@@ -209,7 +210,8 @@ export class LocalNode {
       this.#compare(await this.calls.connected(signal));
       this.#hasFailed = false;
     } catch (error) {
-      // The connection has closed. That is logged when our node reports the disconnect, so do not log it here.
+      // The connection has closed. That is logged when our node reports the disconnect, so do not log it
+      // here.
       if (signal.aborted) return;
       const { logger, name } = this.#options;
       const level = this.#hasFailed ? "debug" : "warn";

@@ -1,5 +1,6 @@
-// Reproduces how a Mix release's start script handles its environment variables. `isthmus form` must arrive at the same
-// node name and cookie, even when it is started from env.sh, before the script has filled in its defaults.
+// Reproduces how a Mix release's start script handles its environment variables. `isthmus form` must arrive
+// at the same node name and cookie, even when it is started from env.sh, before the script has filled in its
+// defaults.
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -8,7 +9,8 @@ import type { Environment } from "@isthmus/strategies";
 import { isIsthmusError, isNodeName, parseNodeName } from "@isthmus/wire";
 
 /**
- * Adds the release start script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release, nothing changes.
+ * Adds the release start script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release,
+ * nothing changes.
  */
 export function withReleaseDefaults(env: Environment): Environment {
   const { RELEASE_NODE, RELEASE_NAME, RELEASE_COOKIE, RELEASE_ROOT } = env;
@@ -21,8 +23,8 @@ export function withReleaseDefaults(env: Environment): Environment {
 }
 
 /**
- * Reads the release's cookie file. The permissions are not checked, because `mix release` makes the file readable for
- * everyone.
+ * Reads the release's cookie file. The permissions are not checked, because `mix release` makes the file
+ * readable for everyone.
  */
 function readReleaseCookie(root: string): string | undefined {
   try {
@@ -34,8 +36,8 @@ function readReleaseCookie(root: string): string | undefined {
 }
 
 /**
- * Returns the host that a release on this machine would append to a `RELEASE_NODE` that has no `@`, or undefined if we
- * cannot tell.
+ * Returns the host that a release on this machine would append to a `RELEASE_NODE` that has no `@`, or
+ * undefined if we cannot tell.
  */
 export function releaseHost({ RELEASE_DISTRIBUTION: kind }: Environment): string | undefined {
   if (kind === "name") return ownLongHost();
@@ -57,8 +59,9 @@ export function correctedName(
 }
 
 /**
- * Tells which release command started this process: "start" for a command that starts the node, "other" for commands
- * such as `rpc`, `remote` and `stop`, and undefined outside a release. A release runs env.sh for every command.
+ * Tells which release command started this process: "start" for a command that starts the node, "other" for
+ * commands such as `rpc`, `remote` and `stop`, and undefined outside a release. A release runs env.sh for
+ * every command.
  */
 export function releaseCommand({ RELEASE_COMMAND: command }: Environment): "start" | "other" | undefined {
   if (!command) return undefined;

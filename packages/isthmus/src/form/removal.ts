@@ -21,12 +21,12 @@ const INTERVAL_MS = 5000;
 /**
  * Disconnects the local node from `peer` as soon as that is safe.
  *
- * Since OTP 25, `global` prevents overlapping partitions: when node A reports that its connection to B has closed, all
- * other nodes disconnect B too. After a deliberate disconnect both sides send such a report, so the local node would
- * also be cut off from its cluster. We therefore wait until the peer has stopped, hangs (a hung peer sends no report),
- * or has no connected nodes in common with the local node.
- * @throws IsthmusError `REMOVAL_GIVEN_UP` if the peer was discovered again, `LOCAL_NODE_DOWN`, or any error from the
- * remote call
+ * Since OTP 25, `global` prevents overlapping partitions: when node A reports that its connection to B has
+ * closed, all other nodes disconnect B too. After a deliberate disconnect both sides send such a report, so
+ * the local node would also be cut off from its cluster. We therefore wait until the peer has stopped, hangs
+ * (a hung peer sends no report), or has no connected nodes in common with the local node.
+ * @throws IsthmusError `REMOVAL_GIVEN_UP` if the peer was discovered again, `LOCAL_NODE_DOWN`, or any error
+ * from the remote call
  */
 export async function removeNode(peer: string, options: RemovalOptions): Promise<void> {
   const { local, isWanted, signal, logger, clock } = options;

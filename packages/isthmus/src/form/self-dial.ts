@@ -1,5 +1,5 @@
-// Discovery often reports `shop@10.0.0.5` although the node there is named `shop@host5`. The local node then dials
-// itself under a name that is not its own, and the other names will be just as wrong.
+// Discovery often reports `shop@10.0.0.5` although the node there is named `shop@host5`. The local node then
+// dials itself under a name that is not its own, and the other names will be just as wrong.
 
 import { lookup } from "node:dns/promises";
 import { isIsthmusError, isLoopback, parseNodeName } from "@isthmus/wire";

@@ -2,8 +2,9 @@ import type { Endpoint } from "@isthmus/strategies";
 import { type Logger, parseNodeName } from "@isthmus/wire";
 
 /**
- * Returns a function that warns once if discovery reports a port or an address for a node. `isthmus form` cannot use
- * these values, because a BEAM node needs a custom epmd module to connect to a given address or port.
+ * Returns a function that warns once if discovery reports a port or an address for a node. `isthmus form`
+ * cannot use these values, because a BEAM node needs a custom epmd module to connect to a given address or
+ * port.
  */
 export function endpointWarner(logger: Logger): (node: string, endpoint: Endpoint | undefined) => void {
   let hasWarned = false;

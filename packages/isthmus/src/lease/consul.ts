@@ -17,9 +17,9 @@ export interface ConsulLeaseOptions extends LeaseOptions {
 const SERVICE = { name: "Consul", advice: {} };
 
 /**
- * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its record with
- * check-and-set, so only one of two concurrent writes succeeds. Consul's sessions are not used, because they need 10 to
- * 30 seconds to notice a crash.
+ * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its
+ * record with check-and-set, so only one of two concurrent writes succeeds. Consul's sessions are not used,
+ * because they need 10 to 30 seconds to notice a crash.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function consulLease(options: ConsulLeaseOptions): Lease {
@@ -37,8 +37,8 @@ interface Entry {
 }
 
 /**
- * Makes a Consul key look like a Kubernetes object with a `resourceVersion`, so that `RecordStore` works for both
- * services.
+ * Makes a Consul key look like a Kubernetes object with a `resourceVersion`, so that `RecordStore` works for
+ * both services.
  */
 function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   const { name, url = "http://127.0.0.1:8500" } = options;

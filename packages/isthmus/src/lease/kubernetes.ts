@@ -10,7 +10,9 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
   readonly name: string;
   /** The Kubernetes namespace of the Lease object. @default the pod's namespace */
   readonly namespace?: string;
-  /** The API's URL, `https://host:port`. Use `http://` for `kubectl proxy`, in which case no token is sent. */
+  /**
+   * The API's URL, `https://host:port`. Use `http://` for `kubectl proxy`, in which case no token is sent.
+   */
   readonly url?: string;
   /** A bearer token that may `get`, `create` and `update` `leases` in `coordination.k8s.io`. */
   readonly token?: string;
@@ -31,10 +33,10 @@ const SERVICE = {
 };
 
 /**
- * A lease stored in a Kubernetes `Lease` object (`coordination.k8s.io/v1`). It works like client-go's leader election:
- * the holder writes its name, and the other processes wait until the lease has not been renewed for
- * `leaseDurationSeconds`. Each process measures this time on its own clock, so clocks need not be in sync. The API uses
- * `resourceVersion` to reject one of two concurrent writes.
+ * A lease stored in a Kubernetes `Lease` object (`coordination.k8s.io/v1`). It works like client-go's leader
+ * election: the holder writes its name, and the other processes wait until the lease has not been renewed for
+ * `leaseDurationSeconds`. Each process measures this time on its own clock, so clocks need not be in sync.
+ * The API uses `resourceVersion` to reject one of two concurrent writes.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function kubernetesLease(options: KubernetesLeaseOptions): Lease {

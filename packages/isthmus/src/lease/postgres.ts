@@ -13,9 +13,9 @@ import {
 /** How to reach the PostgreSQL server that keeps the lease. */
 export interface PostgresLeaseOptions extends LeaseOptions {
   /**
-   * Options for the npm package `pg`: `connectionString`, or `host`, `port`, `user`, `password`, `database` and `ssl`.
-   * `pg` reads missing values from `PGHOST` and similar variables. A connection pooler must run in session mode,
-   * because advisory locks belong to a session.
+   * Options for the npm package `pg`: `connectionString`, or `host`, `port`, `user`, `password`, `database`
+   * and `ssl`. `pg` reads missing values from `PGHOST` and similar variables. A connection pooler must run in
+   * session mode, because advisory locks belong to a session.
    */
   readonly database: object;
   /** Loads the `pg` module. @default imports the npm package `pg` */
@@ -25,12 +25,12 @@ export interface PostgresLeaseOptions extends LeaseOptions {
 /**
  * A lease that is a session-level advisory lock of a PostgreSQL server (14 or newer).
  *
- * The server ends a session that is idle for `ttlMs`, which frees the lock. A server restart or failover also drops the
- * lock, and the holder may not notice at once. A new holder therefore waits for `ttlMs` before becoming active, unless
- * the previous holder announced its release.
+ * The server ends a session that is idle for `ttlMs`, which frees the lock. A server restart or failover also
+ * drops the lock, and the holder may not notice at once. A new holder therefore waits for `ttlMs` before
+ * becoming active, unless the previous holder announced its release.
  *
- * Thanks to that wait, the holder can stay active during a server restart. It reconnects and takes the lock again. If a
- * standby got the lock first, the standby is still waiting, and gives the lock back on request.
+ * Thanks to that wait, the holder can stay active during a server restart. It reconnects and takes the lock
+ * again. If a standby got the lock first, the standby is still waiting, and gives the lock back on request.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function postgresLease(options: PostgresLeaseOptions): Lease {
@@ -72,8 +72,8 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection ?? (await this.#connect());
     if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
-    // Wait for this notification to be sent before checking `#lastNotice`. PostgreSQL delivers notifications in order,
-    // so by then any "released" from the previous holder has arrived.
+    // Wait for this notification to be sent before checking `#lastNotice`. PostgreSQL delivers notifications
+    // in order, so by then any "released" from the previous holder has arrived.
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     const released = this.#lastNotice === "released";
     this.#lastNotice = undefined;
@@ -118,8 +118,8 @@ class PostgresStore implements LeaseStore {
 
   async release(): Promise<void> {
     const connection = this.#connection;
-    // Only the session that has the lock may send "released", because that notification lets the next holder skip its
-    // wait.
+    // Only the session that has the lock may send "released", because that notification lets the next holder
+    // skip its wait.
     if (connection === undefined || !this.#locked) return this.abandon();
     await this.#writeState(connection);
     this.#locked = false;
@@ -145,8 +145,8 @@ class PostgresStore implements LeaseStore {
   }
 
   /**
-   * Saves the state if it has changed. A query is sent even without a change, because resetting the session's idle
-   * timeout is what renews the lease.
+   * Saves the state if it has changed. A query is sent even without a change, because resetting the session's
+   * idle timeout is what renews the lease.
    */
   async #writeState(connection: PostgresConnection): Promise<void> {
     const { state } = this;
@@ -175,8 +175,8 @@ class PostgresStore implements LeaseStore {
   }
 
   /**
-   * Returns log fields for a query that the server refused. A refused query is not fatal, because the state is
-   * optional.
+   * Returns log fields for a query that the server refused. A refused query is not fatal, because the state
+   * is optional.
    * @throws `error`, if the connection has closed
    */
   #refusal(connection: PostgresConnection, error: unknown): { lease: string; reason: string } {

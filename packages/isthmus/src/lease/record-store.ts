@@ -22,8 +22,8 @@ import {
 const MAX_WRITES = 4;
 
 /**
- * An API that reads and writes one object. As in Kubernetes, a write with an outdated `resourceVersion` fails with
- * status 409.
+ * An API that reads and writes one object. As in Kubernetes, a write with an outdated `resourceVersion` fails
+ * with status 409.
  */
 export type RecordApi = Pick<ApiAccess, "namespace" | "json">;
 
@@ -34,8 +34,8 @@ export interface RecordService {
 }
 
 /**
- * Keeps a lease in a record that the holder renews. Other contenders wait until the record has stayed unchanged for the
- * time to live, measured on their own clocks.
+ * Keeps a lease in a record that the holder renews. Other contenders wait until the record has stayed
+ * unchanged for the time to live, measured on their own clocks.
  */
 export class RecordStore implements LeaseStore {
   readonly description: string;
@@ -60,8 +60,8 @@ export class RecordStore implements LeaseStore {
   /** Whether the service is known to let us write the record. */
   #mayWrite = false;
   /**
-   * After creating the record, we must not become active before this time. Someone may have deleted an earlier record
-   * whose holder is still active.
+   * After creating the record, we must not become active before this time. Someone may have deleted an
+   * earlier record whose holder is still active.
    */
   #notBefore = Number.NEGATIVE_INFINITY;
 
@@ -89,8 +89,8 @@ export class RecordStore implements LeaseStore {
       const ours = found === undefined ? this.#create(signal) : this.#hold(found, signal);
       if ((await ours) === undefined) return undefined;
       this.#seen = undefined;
-      // If we had to create the record, someone may have deleted an earlier record whose holder is still active. Wait
-      // for one time to live, so that the old holder has stopped before we become active.
+      // If we had to create the record, someone may have deleted an earlier record whose holder is still
+      // active. Wait for one time to live, so that the old holder has stopped before we become active.
       if (this.#creating) this.#notBefore = startedAt + this.#ttlMs;
       this.#creating = false;
       return { settleMs: Math.max(0, this.#notBefore - startedAt) };
@@ -117,16 +117,17 @@ export class RecordStore implements LeaseStore {
   }
 
   abandon(): void {
-    // The service may still execute an aborted request. The record then names us as the holder until the lease expires.
+    // The service may still execute an aborted request. The record then names us as the holder until the
+    // lease expires.
     this.#abortRequests();
     this.#expiry?.cancel();
     this.#own = undefined;
   }
 
   /**
-   * Checks that we may write the record, because a standby with read-only access could never take over. The check
-   * writes the record with an outdated version, which changes nothing. The service answers with a conflict if we have
-   * write access, and with a permission error otherwise.
+   * Checks that we may write the record, because a standby with read-only access could never take over. The
+   * check writes the record with an outdated version, which changes nothing. The service answers with a
+   * conflict if we have write access, and with a permission error otherwise.
    */
   async #checkWriteAccess(object: LeaseObject, signal: AbortSignal): Promise<void> {
     if (this.#mayWrite) return;
@@ -139,7 +140,10 @@ export class RecordStore implements LeaseStore {
     for (const request of this.#requests) request.abort(this.#failure("The request was aborted."));
   }
 
-  /** Whether we may take the lease: there is no record, it was released, or its holder did not renew it in time. */
+  /**
+   * Whether we may take the lease: there is no record, it was released, or its holder did not renew it in
+   * time.
+   */
   #isFree(record: LeaseRecord | undefined): boolean {
     if (record?.holder === this.#identity) return true;
     const now = this.#clock.now();
@@ -163,8 +167,8 @@ export class RecordStore implements LeaseStore {
         if (leaseRecord(object).holder !== this.#identity) return false;
         if ((await write(object)) !== undefined) return true;
       }
-      // The write conflicted. Either another process changed the record, or an earlier write of ours succeeded and its
-      // response was lost.
+      // The write conflicted. Either another process changed the record, or an earlier write of ours
+      // succeeded and its response was lost.
       object = await this.#read(signal);
       if (object === undefined) return false;
     }
@@ -265,7 +269,9 @@ function renewalTimeoutMs(ttlMs: number): number {
   return ttlMs / 6;
 }
 
-/** The time limits for a {@link RecordApi}. Its own timeout is only a fallback, as the store aborts sooner. */
+/**
+ * The time limits for a {@link RecordApi}. Its own timeout is only a fallback, as the store aborts sooner.
+ */
 export function requestTimeouts(ttlMs: number): { timeoutMs: number; abortsAfterMs: number } {
   return { timeoutMs: ttlMs, abortsAfterMs: renewalTimeoutMs(ttlMs) };
 }

@@ -11,7 +11,9 @@ export interface LeaseRecord {
   readonly holder: string;
   /** The record's fields joined into one string. The string changes with every renewal. */
   readonly text: string;
-  /** How long the record stays valid without a change, in milliseconds. Undefined if the record does not say. */
+  /**
+   * How long the record stays valid without a change, in milliseconds. Undefined if the record does not say.
+   */
   readonly validMs: number | undefined;
 }
 
@@ -35,8 +37,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
   const { holderIdentity, leaseDurationSeconds: seconds, acquireTime, renewTime } = spec;
   const holder = typeof holderIdentity === "string" ? holderIdentity : "";
   const known = typeof seconds === "number" && seconds > 0;
-  // client-go releases a lease by writing an empty holder and a duration of one second. We accept only this combination
-  // as a release. After any other edit, the previous holder may still be active.
+  // client-go releases a lease by writing an empty holder and a duration of one second. We accept only this
+  // combination as a release. After any other edit, the previous holder may still be active.
   const released = holder === "" && known && seconds <= 1;
   return {
     holder,
@@ -47,7 +49,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
 
 /**
  * Builds the Lease that `holder` writes to acquire or renew it.
- * @param object the current Lease. Its `resourceVersion` makes the API reject our write if another write came first
+ * @param object the current Lease. Its `resourceVersion` makes the API reject our write if another write came
+ * first
  * @param time see {@link microTime}
  */
 export function heldLease(object: LeaseObject, holder: string, ttlMs: number, time: string): LeaseObject {
@@ -109,8 +112,8 @@ export function newLease(
 }
 
 /**
- * Returns the current time in the API's MicroTime format. The microseconds come from a counter, which makes every write
- * differ. They need not be accurate, because contenders only check whether the value has changed.
+ * Returns the current time in the API's MicroTime format. The microseconds come from a counter, which makes
+ * every write differ. They need not be accurate, because contenders only check whether the value has changed.
  */
 export function microTime(count: number): string {
   return `${new Date().toISOString().slice(0, -1)}${String(count % 1000).padStart(3, "0")}Z`;

@@ -22,7 +22,10 @@ const PACKAGES: readonly ErrorFacts[] = [
   ISTHMUS_ERRORS,
 ];
 
-/** The error codes of all packages, in alphabetical order. Two packages can each define a meaning for the same code. */
+/**
+ * The error codes of all packages, in alphabetical order. Two packages can each define a meaning for the same
+ * code.
+ */
 export function errorFacts(): ReadonlyMap<string, ReadonlySet<ErrorFact>> {
   const facts = new Map<string, Set<ErrorFact>>();
   for (const [code, fact] of PACKAGES.flatMap((errors) => Object.entries(errors)))

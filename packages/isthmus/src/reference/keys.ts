@@ -11,8 +11,8 @@ export interface KeyFact {
 }
 
 /**
- * Lists all keys of a schema, parents first. To avoid repetition, two kinds of keys are left out: the `file` key of
- * each secret, and the keys of a nested map that only repeats its parent's keys, such as `tls.dial`.
+ * Lists all keys of a schema, parents first. To avoid repetition, two kinds of keys are left out: the `file`
+ * key of each secret, and the keys of a nested map that only repeats its parent's keys, such as `tls.dial`.
  */
 export function keyFacts(schema: v.GenericSchema): readonly KeyFact[] {
   // Alternative forms of a map may share keys.

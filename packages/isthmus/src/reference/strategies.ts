@@ -49,8 +49,8 @@ function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFac
 }
 
 /**
- * Describes every strategy. This file imports all strategies, which is slow, so do not import it from commands that
- * only run a strategy.
+ * Describes every strategy. This file imports all strategies, which is slow, so do not import it from
+ * commands that only run a strategy.
  */
 export const STRATEGY_FACTS = [
   dnsPoll,
@@ -99,8 +99,8 @@ const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
 
 /**
  * Checks whether `option` means the same as `earlier`, an option of another strategy.
- * @returns the sentences that the description of `option` adds to the description of `earlier`, or undefined if the
- * options differ in name or meaning
+ * @returns the sentences that the description of `option` adds to the description of `earlier`, or undefined
+ * if the options differ in name or meaning
  */
 function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
   const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];

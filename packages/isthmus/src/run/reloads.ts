@@ -1,9 +1,10 @@
-// Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its files
-// changes.
+// Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its
+// files changes.
 //
-// The watcher polls instead of using file system events, which miss replaced files and the symbolic links that
-// Kubernetes swaps. The watcher records each file's metadata just before the file is read. After a failed reload, it
-// also watches the files that the reload tried to read. Fixing or creating one of those files triggers another attempt.
+// The watcher polls instead of using file system events, which miss replaced files and the symbolic links
+// that Kubernetes swaps. The watcher records each file's metadata just before the file is read. After a
+// failed reload, it also watches the files that the reload tried to read. Fixing or creating one of those
+// files triggers another attempt.
 import { statSync } from "node:fs";
 import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
 
@@ -28,8 +29,8 @@ export interface RefusedReload {
 
 const POLL_MS = 1000;
 /**
- * A missing file triggers a reload only after this many polls, because a file can disappear for a moment while it is
- * being replaced.
+ * A missing file triggers a reload only after this many polls, because a file can disappear for a moment
+ * while it is being replaced.
  */
 const MISSING_POLLS = 10;
 const MISSING = "missing";
@@ -74,8 +75,8 @@ export class Reloads {
   }
 
   /**
-   * Waits for any reload in progress, blocks further reloads, and runs `shutDown`. SIGHUP is ignored until `shutDown`
-   * has finished.
+   * Waits for any reload in progress, blocks further reloads, and runs `shutDown`. SIGHUP is ignored until
+   * `shutDown` has finished.
    */
   async stop(shutDown: () => Promise<void>): Promise<void> {
     this.#stopped = true;
@@ -134,8 +135,8 @@ export class Reloads {
 }
 
 /**
- * Returns a string that changes whenever the file does. The string includes ctime, so that fixing the owner or
- * permissions of a secret file also triggers a reload.
+ * Returns a string that changes whenever the file does. The string includes ctime, so that fixing the owner
+ * or permissions of a secret file also triggers a reload.
  */
 function versionOf(file: string): string {
   try {

@@ -27,8 +27,8 @@ export interface Active {
   /**
    * Stops the service. In a normal shutdown, the service may first finish its work in progress (drain).
    * If that fails, this method is called again with `lost`, before the lease is released.
-   * @param lost given if the lease was lost, and says why. The service must then close its connections before this call
-   * returns, even if it is already draining.
+   * @param lost given if the lease was lost, and says why. The service must then close its connections before
+   * this call returns, even if it is already draining.
    */
   close(lost?: IsthmusError): Promise<void>;
 }
@@ -49,8 +49,8 @@ export interface StandbyOptions<T extends Active> {
 export interface StandbyStatus {
   readonly state: StandbyState;
   /**
-   * Whether the lease service answered this process's last request for the lease without an error. False until the
-   * first answer.
+   * Whether the lease service answered this process's last request for the lease without an error. False
+   * until the first answer.
    */
   readonly accepted?: boolean;
   /** How many times this process has become active. */
@@ -58,15 +58,15 @@ export interface StandbyStatus {
   /** How many times this process has lost the lease. */
   readonly losses: number;
   /**
-   * The most recent problem. If the lease cannot be acquired because of an error, this is that error. Otherwise it says
-   * why the lease was last lost, or why the service last failed to start.
+   * The most recent problem. If the lease cannot be acquired because of an error, this is that error.
+   * Otherwise it says why the lease was last lost, or why the service last failed to start.
    */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
 /**
- * Runs a service in at most one of several processes: starts it when the lease is acquired, stops it when the lease is lost,
- * and then waits for the lease again.
+ * Runs a service in at most one of several processes: starts it when the lease is acquired, stops it when the
+ * lease is lost, and then waits for the lease again.
  */
 export function startStandby<T extends Active>(options: StandbyOptions<T>): Standby<T> {
   return new Standby(options);
@@ -186,7 +186,8 @@ export class Standby<T extends Active> {
       }
       closing ??= this.#close(running, lost);
       await closing;
-      // If the lease was lost during the drain, `onLost` has replaced `closing`, so wait for the new promise too.
+      // If the lease was lost during the drain, `onLost` has replaced `closing`, so wait for the new promise
+      // too.
       if (lost !== undefined) await closing;
       return false;
     } catch (error) {

@@ -1,15 +1,21 @@
-/** Reads the specs, types and docs of a compiled Erlang or Elixir module from the debug information in its `.beam` file. */
+/**
+ * Reads the specs, types and docs of a compiled Erlang or Elixir module from the debug information in its
+ * `.beam` file.
+ */
 import { gunzipSync } from "node:zlib";
 import { Atom, atom, decode, type Term, Tuple, tuple } from "@isthmus/etf";
 
 /** A function that other modules can call. */
 export interface BeamFunction {
   readonly name: string;
-  /** The parameter names in the source. An entry is undefined if the parameter is a pattern instead of a variable. */
+  /**
+   * The parameter names in the source. An entry is undefined if the parameter is a pattern instead of a
+   * variable.
+   */
   readonly parameters: readonly (string | undefined)[];
   /**
-   * Set only for the shorter variants that Elixir generates for a function with default arguments. It lists the
-   * parameters that the variant takes, as indexes into `parameters`.
+   * Set only for the shorter variants that Elixir generates for a function with default arguments. It lists
+   * the parameters that the variant takes, as indexes into `parameters`.
    */
   readonly given?: readonly number[];
   /** The clauses of the function's spec, in the compiler's abstract format. Empty if it has no spec. */
@@ -53,7 +59,8 @@ export function listOf(term: Term | undefined): readonly Term[] {
 export function readBeam(file: Uint8Array): BeamModule | undefined {
   const chunks = chunksOf(file);
   const bytes = chunks.get("Dbgi");
-  // The chunk normally holds the term `{debug_info_v1, Backend, Data}`. An encrypted chunk lacks the version byte 131.
+  // The chunk normally holds the term `{debug_info_v1, Backend, Data}`. An encrypted chunk lacks the version
+  // byte 131.
   if (bytes?.[0] !== 131) return undefined;
   const [, backend, data] = partsOf(decode(bytes));
   const [first] = partsOf(data);
@@ -81,8 +88,8 @@ function chunksOf(file: Uint8Array): Map<string, Buffer> {
 }
 
 /**
- * Collects specs, types and exports from the `{attribute, Line, Name, Value}` forms, which Erlang and Elixir modules
- * both have.
+ * Collects specs, types and exports from the `{attribute, Line, Name, Value}` forms, which Erlang and Elixir
+ * modules both have.
  */
 class Attributes {
   readonly specs = new Map<string, readonly Term[]>();
@@ -163,15 +170,17 @@ function elixirModule(
   return { name, functions: [...functions.values(), ...withDefaults], types };
 }
 
-/** Finds a name for each parameter. The name comes from the first clause that has a variable in that position. */
+/**
+ * Finds a name for each parameter. The name comes from the first clause that has a variable in that position.
+ */
 function parametersOf(clauses: readonly (Term | undefined)[]): (string | undefined)[] {
   const [first, ...others] = clauses.map((patterns) => listOf(patterns).map(variableOf));
   return (first ?? []).map((name, index) => name ?? others.map((names) => names[index]).find(Boolean));
 }
 
 /**
- * Returns the name of a variable, given its AST node: `{var, Line, 'Title'}` in Erlang, or `{title, Metadata, Context}`
- * in Elixir.
+ * Returns the name of a variable, given its AST node: `{var, Line, 'Title'}` in Erlang, or
+ * `{title, Metadata, Context}` in Elixir.
  */
 function variableOf(pattern: Term): string | undefined {
   const [first, , third] = partsOf(pattern);
@@ -179,7 +188,9 @@ function variableOf(pattern: Term): string | undefined {
   return first === atom("var") ? third.text : first.text;
 }
 
-/** Builds the type `t()` for a struct whose module does not declare it. Every field gets the type `term()`. */
+/**
+ * Builds the type `t()` for a struct whose module does not declare it. Every field gets the type `term()`.
+ */
 function structType(name: string, fields: readonly ReadonlyMap<Term, Term>[]): BeamType {
   const form = (kind: string, ...rest: Term[]): Term => tuple(atom(kind), 0, ...rest);
   const exact = (key: Term, value: Term): Term =>
@@ -189,7 +200,10 @@ function structType(name: string, fields: readonly ReadonlyMap<Term, Term>[]): B
   return { body, variables: [], opaque: false, exported: true };
 }
 
-/** Extracts the first paragraph of each function's documentation from the `Docs` chunk, whose format EEP 48 defines. */
+/**
+ * Extracts the first paragraph of each function's documentation from the `Docs` chunk, whose format EEP 48
+ * defines.
+ */
 function summariesOf(docs: Term): Map<string, string> {
   const summaries = new Map<string, string>();
   for (const entry of listOf(partsOf(docs)[6])) {

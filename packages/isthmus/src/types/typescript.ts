@@ -1,6 +1,7 @@
 /**
- * Translates Erlang's type language into TypeScript. Most types are written twice, once as a result and once as an argument,
- * because the client converts values differently in the two directions: `:open` arrives as `"open"`, but is sent as `atom("open")`.
+ * Translates Erlang's type language into TypeScript. Most types are written twice, once as a result and once
+ * as an argument, because the client converts values differently in the two directions: `:open` arrives as
+ * `"open"`, but is sent as `atom("open")`.
  */
 import { type Atom, atom, type Term } from "@isthmus/etf";
 import { type BeamFunction, type BeamModule, type BeamType, listOf, partsOf } from "./beam.ts";
@@ -14,9 +15,15 @@ export type Profile = "elixir" | "erlang";
 /** The context in which a type is translated. */
 interface Scope {
   readonly module: BeamModule;
-  /** Maps each type variable to its constraint (the `when` part of a spec), or to the TypeScript type that replaces it. */
+  /**
+   * Maps each type variable to its constraint (the `when` part of a spec), or to the TypeScript type that
+   * replaces it.
+   */
   readonly variables: ReadonlyMap<string, Term | { readonly type: string }>;
-  /** True for the type of an argument, and false for the type of a result. Arguments need wrappers such as `atom()`. */
+  /**
+   * True for the type of an argument, and false for the type of a result. Arguments need wrappers such as
+   * `atom()`.
+   */
   readonly input: boolean;
 }
 const NO_VARIABLES: Scope["variables"] = new Map();
@@ -32,8 +39,8 @@ function pick([result, argument]: Pair, { input }: Scope): string {
 }
 
 /**
- * Erlang's built-in types that take no parameters. Each row has the Erlang names, the TypeScript type for results, and
- * optionally a different type for arguments. Types that are not listed become `unknown`.
+ * Erlang's built-in types that take no parameters. Each row has the Erlang names, the TypeScript type for
+ * results, and optionally a different type for arguments. Types that are not listed become `unknown`.
  */
 const BUILT_IN = new Map(
   [
@@ -70,7 +77,8 @@ const keyword: Pair = [
   "KeywordOf<{ [name: string]: $ }> | readonly TupleOf<[Atom, $]>[]",
 ];
 /**
- * Elixir types with a fixed translation, because the client converts them specially or because they are very common.
+ * Elixir types with a fixed translation, because the client converts them specially or because they are very
+ * common.
  */
 const KNOWN: Readonly<Record<string, Pair>> = {
   "Elixir.String.t": ["string", "string"],
@@ -111,8 +119,8 @@ export interface Opaque<Name extends string> {
 `;
 
 /**
- * Generates the TypeScript for a set of modules. If `missing` is not empty after `write`, load those modules and start
- * again with a new writer.
+ * Generates the TypeScript for a set of modules. If `missing` is not empty after `write`, load those modules
+ * and start again with a new writer.
  */
 export class TypeWriter {
   /** The modules that a type refers to, but that have not been loaded yet. */
@@ -120,8 +128,8 @@ export class TypeWriter {
   readonly #known: ReadonlyMap<string, BeamModule | undefined>;
   readonly #profile: Profile;
   /**
-   * The TypeScript name of each type declared so far. A type has separate entries for its use as an argument and as a
-   * result.
+   * The TypeScript name of each type declared so far. A type has separate entries for its use as an argument
+   * and as a result.
    */
   readonly #names = new Map<string, string>();
   readonly #taken = new Set([...IMPORTS, ...GLOBALS]);
@@ -135,7 +143,8 @@ export class TypeWriter {
   }
 
   /**
-   * Returns TypeScript source that declares the interface `Modules` for `connect<Modules>()`, and all exported types.
+   * Returns TypeScript source that declares the interface `Modules` for `connect<Modules>()`, and all
+   * exported types.
    */
   write(modules: readonly BeamModule[]): string {
     const members = modules.filter(({ functions }) => functions.length > 0).map((one) => this.#module(one));
@@ -232,14 +241,15 @@ ${body}`;
     const bound = scope.variables.get(name);
     if (bound === undefined) return "unknown";
     if (typeof bound === "object" && "type" in bound) return bound.type;
-    // Remove the variable from the scope, because a constraint that refers to its own variable would recurse forever.
+    // Remove the variable from the scope, because a constraint that refers to its own variable would recurse
+    // forever.
     const variables = new Map([...scope.variables].filter(([other]) => other !== name));
     return this.#type(bound as Term, { ...scope, variables });
   }
 
   /**
-   * @param args the type's arguments. Undefined for `map()` and `tuple()`, where the compiler stores `any` instead of a
-   * list
+   * @param args the type's arguments. Undefined for `map()` and `tuple()`, where the compiler stores `any`
+   * instead of a list
    */
   #builtIn(name: string, args: readonly Term[] | undefined, scope: Scope): string {
     const types = (forms: readonly Term[]): string[] => forms.map((one) => this.#type(one, scope));
@@ -282,7 +292,10 @@ ${body}`;
     return `KeywordOf<{ ${fields.join("; ")} }> | readonly ${list}`;
   }
 
-  /** Lists the members of a union, and expands named types along the way. A type that is not a union is its own only member. */
+  /**
+   * Lists the members of a union, and expands named types along the way. A type that is not a union is its
+   * own only member.
+   */
   #members(form: Term, scope: Scope, depth = 0): (readonly [Term, Scope])[] {
     const [tag, , first, second] = partsOf(form);
     if (tag === atom("type") && first === atom("union") && depth < 20)
@@ -339,7 +352,9 @@ ${body}`;
     return properties.length === 0 ? map : `${sent("atom keys", `{ ${properties.join("; ")} }`)} | ${map}`;
   }
 
-  /** The atoms among a map's key types, as optional properties, or as an index signature if any atom may fit. */
+  /**
+   * The atoms among a map's key types, as optional properties, or as an index signature if any atom may fit.
+   */
   #atomKeys(keys: readonly Term[], scope: Scope): string[] {
     const names = new Set<string>();
     for (const [member, inner] of keys.flatMap((key) => this.#members(key, scope))) {
@@ -378,8 +393,9 @@ ${body}`;
   }
 
   /**
-   * Declares a TypeScript type for an Erlang type, unless the declaration already exists. A type is declared separately
-   * for use as a function argument and as a result. A generic type is declared once for each set of type arguments.
+   * Declares a TypeScript type for an Erlang type, unless the declaration already exists. A type is declared
+   * separately for use as a function argument and as a result. A generic type is declared once for each set
+   * of type arguments.
    * @returns the declared name
    */
   #declared(key: string, type: BeamType, scope: Scope): string {
@@ -395,8 +411,8 @@ ${body}`;
     this.#names.set(id, own);
     this.#depth++;
     const text = this.#type(type.body, scope);
-    // Accept the result type as an argument too. The client remembers the Erlang types inside a received map or tuple,
-    // so callers can pass it back unchanged.
+    // Accept the result type as an argument too. The client remembers the Erlang types inside a received map
+    // or tuple, so callers can pass it back unchanged.
     const isObject = /^(map|tuple)$/.test(String(partsOf(type.body)[2]));
     const returned =
       input && isObject
@@ -431,7 +447,10 @@ function property(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : JSON.stringify(name);
 }
 
-/** Makes text from a `.beam` file safe to put in a generated comment, so that the text cannot end the comment early. */
+/**
+ * Makes text from a `.beam` file safe to put in a generated comment, so that the text cannot end the comment
+ * early.
+ */
 function comment(text: string): string {
   return text.replaceAll("*/", "* /").replaceAll(/\s+/g, " ");
 }

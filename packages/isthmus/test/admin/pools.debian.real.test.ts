@@ -1,4 +1,5 @@
-// Evaluates the alerts and the dashboard's queries with promtool, for two pools that one Prometheus job scrapes.
+// Evaluates the alerts and the dashboard's queries with promtool, for two pools that one Prometheus job
+// scrapes.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -37,7 +38,10 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     }));
   }
 
-  /** Expects the results of queries after 20 minutes, in which the pool `eu` is healthy and `us` has these bridges. */
+  /**
+   * Expects the results of queries after 20 minutes, in which the pool `eu` is healthy and `us` has these
+   * bridges.
+   */
   function check(us: readonly Series[], results: Readonly<Record<string, Record<string, number>>>): void {
     const input_series = [
       bridge("eu", 0),

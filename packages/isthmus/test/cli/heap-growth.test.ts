@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { freePorts, start } from "./support/isthmus.ts";
 
-/** Runs inside the bridge. It allocates objects that survive, which makes V8 grow the young generation, and prints its size in MiB. */
+/**
+ * Runs inside the bridge. It allocates objects that survive, which makes V8 grow the young generation, and
+ * prints its size in MiB.
+ */
 const PROBE = `process.on("SIGUSR2", async () => {
   const kept = [];
   for (let turn = 0; turn < 400; turn++) {

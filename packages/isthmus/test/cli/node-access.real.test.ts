@@ -42,7 +42,8 @@ it("pings and calls a node over TLS", async () => {
   const { port, run } = await startShop(["-proto_dist", "inet_tls", "-ssl_dist_optfile", options]);
   const tls = ["--port", port, "--tls-ca", ca.certFile, "--tls-cert", certFile, "--tls-key", keyFile];
   const named = [...tls, "--tls-server-name", "shop.example"];
-  // A BEAM loads a lot of code for its first TLS connection, which can exceed the handshake timeout on a busy machine.
+  // A BEAM loads a lot of code for its first TLS connection, which can exceed the handshake timeout on a busy
+  // machine.
   await expect.poll(async () => (await run("ping", NODE, ...named)).stdout).toContain("answered after");
   expect((await run("call", NODE, "lists:max([1, 2])", ...named)).stdout).toBe("2\n");
   expect(await run("ping", NODE, ...tls)).toMatchObject({

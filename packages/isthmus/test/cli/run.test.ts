@@ -71,7 +71,8 @@ describe("isthmus run", () => {
   }, async () => {
     const { child, printed, ended, ports } = await run();
     await printed("isthmus started");
-    // The shutdown waits for a node that reads nothing, so it is still going on when the second signal arrives.
+    // The shutdown waits for a node that reads nothing, so it is still going on when the second signal
+    // arrives.
     const options = {
       name: "slow@127.0.0.1",
       cookie: "s3cret",

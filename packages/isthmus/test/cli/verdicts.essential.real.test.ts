@@ -1,4 +1,5 @@
-// The promise: a command that ends by itself succeeds only when it has finished its work, and otherwise names the cause.
+// The promise: a command that ends by itself succeeds only when it has finished its work, and otherwise names
+// the cause.
 import { createSocket } from "node:dgram";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -107,7 +107,10 @@ interface Place {
   readonly others: readonly string[];
 }
 
-/** Lists the changes to a JSON file: each map or list item is removed, duplicated, misspelt, or given another value. */
+/**
+ * Lists the changes to a JSON file: each map or list item is removed, duplicated, misspelt, or given another
+ * value.
+ */
 function placesIn(text: string, random: Random): Place[] {
   const found: Place[] = [];
   const visit = (node: unknown): void => {

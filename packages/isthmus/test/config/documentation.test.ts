@@ -1,4 +1,5 @@
-// test/documentation runs `isthmus check` on the same examples. Here they are read with their secrets, and by the schema for editors.
+// test/documentation runs `isthmus check` on the same examples. Here they are read with their secrets, and by
+// the schema for editors.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cookie } from "@isthmus/dist-handshake";

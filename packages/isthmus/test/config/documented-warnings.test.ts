@@ -26,7 +26,9 @@ const env = {
   BILLING_EPMD_PORT: "4370",
 };
 
-/** The configurations of `isthmus run` in a file: the file, blocks of a page, or the values of a ConfigMap. */
+/**
+ * The configurations of `isthmus run` in a file: the file, blocks of a page, or the values of a ConfigMap.
+ */
 function configurationsIn(path: string): string[] {
   const text = read(path);
   const texts = path.endsWith(".md")

@@ -39,7 +39,8 @@ it.each([
     .map((file) => readFileSync(new URL(file, source), "utf8"))
     .join("\n")
     .replace(/\w+: about\(|".*?"|^ *(\/\/|\/?\*).*/gm, "");
-  // These sections are passed on whole. Either the compiler checks their keys, or they are made from the options.
+  // These sections are passed on whole. Either the compiler checks their keys, or they are made from the
+  // options.
   const passedOn = /^(routes|mirrors|groups|pairs|policy|log)\b|\b(limits|guard|removal|database)\./;
 
   const paths = keyFacts(schema).map(({ path }) => path);

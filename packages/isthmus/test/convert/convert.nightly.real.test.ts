@@ -1,4 +1,5 @@
-// Tests `isthmus convert` with realistic projects, where other code surrounds the topologies and computes their values.
+// Tests `isthmus convert` with realistic projects, where other code surrounds the topologies and computes
+// their values.
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Converts the examples from the documentation of skycluster and of libcluster 1, 2 and 3, strategy by strategy.
+// Converts the examples from the documentation of skycluster and of libcluster 1, 2 and 3, strategy by
+// strategy.
 import { beforeAll, describe, expect, it } from "vitest";
 import { checkForm, converted, mixLock } from "./support.ts";
 

@@ -1,4 +1,5 @@
-// `isthmus convert` must not let a project access files or use unbounded memory, and must not omit anything silently.
+// `isthmus convert` must not let a project access files or use unbounded memory, and must not omit anything
+// silently.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

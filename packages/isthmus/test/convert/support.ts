@@ -14,7 +14,9 @@ export interface Converted {
   readonly yaml: string;
 }
 
-/** Writes the files into a temporary project, and converts the first one. `variables` are passed as `--env`. */
+/**
+ * Writes the files into a temporary project, and converts the first one. `variables` are passed as `--env`.
+ */
 export async function converted(
   files: string | Readonly<Record<string, string>>,
   variables: readonly string[] = [],

@@ -11,7 +11,10 @@ const TTL = 9_000;
 const SERVICE = { name: "Kubernetes", advice: {} };
 const STEP = 250;
 
-/** The clock of a process that can be paused, as with SIGSTOP. While it is paused, time passes but no timer runs. */
+/**
+ * The clock of a process that can be paused, as with SIGSTOP. While it is paused, time passes but no timer
+ * runs.
+ */
 class StoppableClock implements Clock {
   readonly #base: FakeClock;
   #waiting: (() => void)[] | undefined;

@@ -7,7 +7,9 @@ import { postgresLease } from "../../src/lease/postgres.ts";
 
 const TTL = 9_000;
 
-/** A fake service that keeps one lease. It drops a silent holder, and can also drop a holder without warning. */
+/**
+ * A fake service that keeps one lease. It drops a silent holder, and can also drop a holder without warning.
+ */
 class Service {
   readonly clock: FakeClock;
   holder: Contender | undefined;

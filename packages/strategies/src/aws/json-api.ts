@@ -1,8 +1,8 @@
 // A client for the AWS APIs that speak JSON (ECS and Cloud Map), built on the SDK for EC2.
 //
-// Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Every AWS client reads the environment in the
-// same way, so we can take the region, credentials, request signer and endpoint settings from the EC2 client. This file only
-// substitutes the service's name.
+// Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Every AWS client reads the
+// environment in the same way, so we can take the region, credentials, request signer and endpoint settings
+// from the EC2 client. This file only substitutes the service's name.
 
 import { loadOptional } from "@isthmus/wire";
 import { rethrow } from "@isthmus/wire/internal";
@@ -38,7 +38,10 @@ export interface AwsService {
   readonly target: string;
 }
 
-/** Calls an action. @throws IsthmusError `DISCOVERY_FAILED` if no credentials are found, and the errors of `httpJson` */
+/**
+ * Calls an action.
+ * @throws IsthmusError `DISCOVERY_FAILED` if no credentials are found, and the errors of `httpJson`
+ */
 export type AwsCall = (action: string, input: object, signal: AbortSignal) => Promise<JsonObject>;
 
 /** The part of the SDK's signer that we use. */
@@ -53,8 +56,8 @@ interface AwsOptions {
 
 /**
  * Returns the service's URL and a request signer, without sending a request to the service.
- * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, or `DISCOVERY_FAILED` if the region is missing or the AWS settings are
- * invalid
+ * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, or `DISCOVERY_FAILED` if the region is missing or the AWS
+ * settings are invalid
  */
 export async function locateAws(
   service: AwsService,

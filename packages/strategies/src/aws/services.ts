@@ -8,7 +8,9 @@ export const ECS: AwsService = {
   target: "AmazonEC2ContainerServiceV20141113",
 };
 
-/** AWS Cloud Map. Its `DiscoverInstances` action is served by separate hosts, whose names start with `data-`. */
+/**
+ * AWS Cloud Map. Its `DiscoverInstances` action is served by separate hosts, whose names start with `data-`.
+ */
 export const CLOUD_MAP: AwsService = {
   strategy: "cloud-map",
   id: "ServiceDiscovery",

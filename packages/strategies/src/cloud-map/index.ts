@@ -35,8 +35,8 @@ const OPTIONS = {
 export type CloudMapOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * The maximum number of results that the API returns. The API has no paging, so if a service has more instances, each
- * request returns a random subset.
+ * The maximum number of results that the API returns. The API has no paging, so if a service has more
+ * instances, each request returns a random subset.
  */
 const MAX_RESULTS = 1000;
 

@@ -46,8 +46,9 @@ export interface ClusterEvents extends Disposable {
   /** Calls `listener` with every event that other processes publish. @returns a function that unsubscribes */
   onPublished(listener: (event: Term) => void): () => void;
   /**
-   * Publishes an event as skycluster does. The event goes to the `Cluster.Events` process on every connected node, and each
-   * of those processes notifies its subscribers. Subscribers on our own node do not get the event.
+   * Publishes an event as skycluster does. The event goes to the `Cluster.Events` process on every connected
+   * node, and each of those processes notifies its subscribers. Subscribers on our own node do not get the
+   * event.
    */
   publish(event: Term): void;
   /** Stops the process. It is safe to call more than once. */
@@ -64,8 +65,8 @@ const OK = atom("ok");
 const ERROR = atom("error");
 
 /**
- * Starts a `Cluster.Events` process on our node, compatible with libcluster 1 and skycluster. The process accepts these
- * requests as a message or a `gen_server:call`:
+ * Starts a `Cluster.Events` process on our node, compatible with libcluster 1 and skycluster. The process
+ * accepts these requests as a message or a `gen_server:call`:
  *
  * | to `{'Elixir.Cluster.Events', OurNode}` | effect |
  * |---|---|
@@ -89,8 +90,8 @@ export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptio
   const self = atom(node.name);
   const registered = atom(registeredName(name));
   const listeners = new Set<(event: Term) => void>();
-  // Only use nodes that are already connected. Sending to or monitoring a process on any other node would dial that node,
-  // which may be down or may not exist.
+  // Only use nodes that are already connected. Sending to or monitoring a process on any other node would
+  // dial that node, which may be down or may not exist.
   const isConnected = ({ node: other }: Target): boolean =>
     other === self || node.connection(other) !== undefined;
   const subscribers = new Map<string, { readonly target: Target; readonly monitor: Reference }>();

@@ -18,8 +18,8 @@ export interface ClusterOptions extends ConnectingOptions, Connector {
   /** The topologies by name, like libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
   /**
-   * The default `compat` setting for topologies. If it is true and `backoff` is not set, connection attempts are
-   * retried every `intervalMs`.
+   * The default `compat` setting for topologies. If it is true and `backoff` is not set, connection attempts
+   * are retried every `intervalMs`.
    * @default false
    */
   readonly compat?: boolean;
@@ -38,16 +38,19 @@ export interface ClusterStatus {
 /**
  * Several topologies that share connections. Created by {@link startCluster}.
  *
- * A node that two topologies list is dialed only once. The node stays connected until neither topology lists it. The last
- * topology to drop the node then applies its `removal` setting.
+ * A node that two topologies list is dialed only once. The node stays connected until neither topology lists
+ * it. The last topology to drop the node then applies its `removal` setting.
  */
 export interface Cluster extends AsyncDisposable {
-  /** @throws IsthmusError `TOPOLOGY_EXISTS`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN` */
+  /**
+   * @throws IsthmusError `TOPOLOGY_EXISTS`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
+   */
   add(name: string, specification: TopologySpecification): Promise<void>;
   /**
-   * Replaces a topology's specification. The topology keeps its nodes until the new strategy reports a result. If the
-   * specification is invalid, nothing changes.
-   * @throws IsthmusError `TOPOLOGY_UNKNOWN`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
+   * Replaces a topology's specification. The topology keeps its nodes until the new strategy reports a
+   * result. If the specification is invalid, nothing changes.
+   * @throws IsthmusError `TOPOLOGY_UNKNOWN`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`,
+   * `STRATEGY_UNKNOWN`
    */
   replace(name: string, specification: TopologySpecification): Promise<void>;
   /**
@@ -77,8 +80,8 @@ export interface Cluster extends AsyncDisposable {
    */
   on(listener: ClusterListener): () => void;
   /**
-   * Iterates over future events until `signal` is aborted, the caller leaves the loop, or the cluster stops. Waiting
-   * for an event keeps the program running, which the cluster alone does not.
+   * Iterates over future events until `signal` is aborted, the caller leaves the loop, or the cluster stops.
+   * Waiting for an event keeps the program running, which the cluster alone does not.
    */
   events(options?: EventStreamOptions): AsyncIterableIterator<ClusterEvent | OverflowEvent>;
   /** Stops all topologies and events. Existing connections stay open. It is safe to call more than once. */
@@ -86,8 +89,8 @@ export interface Cluster extends AsyncDisposable {
 }
 
 /**
- * Starts topologies that share connections and events. You can add, replace and remove topologies later. If any specification
- * is invalid, no topology is started.
+ * Starts topologies that share connections and events. You can add, replace and remove topologies later. If
+ * any specification is invalid, no topology is started.
  *
  * @example
  * ```ts
@@ -130,7 +133,9 @@ class RunningCluster implements Cluster {
   readonly #topologies = new Map<string, Running>();
   /** Names of topologies whose strategy is being created. */
   readonly #starting = new Set<string>();
-  /** Topologies that were removed, but still have nodes waiting out their grace period before the disconnect. */
+  /**
+   * Topologies that were removed, but still have nodes waiting out their grace period before the disconnect.
+   */
   readonly #removed = new Set<RunningTopology>();
   #draining = false;
   #stopped: Promise<void> | undefined;
@@ -268,8 +273,8 @@ class RunningCluster implements Cluster {
   #connectionsOf(hooks: ClusterHooks): Connections {
     const known = this.#connections.get(hooks);
     if (known !== undefined) return known;
-    // Only connections that use the cluster's default hooks emit `nodeup` and `nodedown`. Otherwise a node could be reported
-    // twice.
+    // Only connections that use the cluster's default hooks emit `nodeup` and `nodedown`. Otherwise a node
+    // could be reported twice.
     const own = hooks === this.#hooks;
     const onNode = own ? (event: ClusterEvent) => this.#hub.emit(event) : () => undefined;
     const connections = new Connections({ ...this.#connecting, hooks, onNode });

@@ -1,9 +1,9 @@
-// Keeps the nodes that topologies have discovered (the "wanted" nodes) connected. A topology that wants a node is its
-// "owner".
+// Keeps the nodes that topologies have discovered (the "wanted" nodes) connected. A topology that wants a
+// node is its "owner".
 //
-// Each wanted node has one Dialer, which its owners share. An owner that no longer wants a node either releases the node or
-// marks the node as leaving. A leaving node stays connected but is not redialed. The hooks may miss a change, so a periodic
-// check also compares the wanted nodes with the connected nodes.
+// Each wanted node has one Dialer, which its owners share. An owner that no longer wants a node either
+// releases the node or marks the node as leaving. A leaving node stays connected but is not redialed. The
+// hooks may miss a change, so a periodic check also compares the wanted nodes with the connected nodes.
 
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import { guarded, type RetryDelays, synchronous } from "@isthmus/wire/internal";
@@ -50,13 +50,16 @@ interface Entry {
   readonly wanting: Set<ConnectionOwner>;
   /** The topologies that no longer list the node, but keep its current connection open. */
   readonly keeping: Set<ConnectionOwner>;
-  /** The last topology to release the node. It is set only if that topology asked for the node to be disconnected. */
+  /**
+   * The last topology to release the node. It is set only if that topology asked for the node to be
+   * disconnected.
+   */
   disconnectFor: ConnectionOwner | undefined;
 }
 
 /**
- * The connections that topologies share. Each discovered node has one dialer. A node is disconnected only when no topology
- * needs it any more.
+ * The connections that topologies share. Each discovered node has one dialer. A node is disconnected only
+ * when no topology needs it any more.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
@@ -131,7 +134,8 @@ export class Connections {
         if (this.#draining) entry.dialer.pause();
       }
       this.#unwanted.delete(node);
-      // If the node is already connected and is new to this topology, notify the topology of the connection now.
+      // If the node is already connected and is new to this topology, notify the topology of the connection
+      // now.
       const known = entry.keeping.delete(owner) || entry.wanting.has(owner);
       const joins = !known && entry.dialer.state === "connected";
       entry.wanting.add(owner);
@@ -165,8 +169,8 @@ export class Connections {
   }
 
   /**
-   * Checks a node that discovery no longer lists, and disconnects the node if it does not respond. Otherwise a node that
-   * died without closing its connection would stay connected until the tick timeout.
+   * Checks a node that discovery no longer lists, and disconnects the node if it does not respond. Otherwise
+   * a node that died without closing its connection would stay connected until the tick timeout.
    */
   async check(node: string, owner: ConnectionOwner): Promise<void> {
     const { hooks, logger } = this.#options;
@@ -180,8 +184,8 @@ export class Connections {
   }
 
   /**
-   * Records that the topology `owner` no longer needs `node`. If `disconnect` is set and no other topology needs the node,
-   * the node is disconnected.
+   * Records that the topology `owner` no longer needs `node`. If `disconnect` is set and no other topology
+   * needs the node, the node is disconnected.
    */
   release(node: string, owner: ConnectionOwner, disconnect: boolean): void {
     const entry = this.#entries.get(node);
@@ -236,7 +240,8 @@ export class Connections {
   }
 
   /**
-   * Compares the discovered nodes with the nodes that are actually connected, and notifies the dialers of any difference.
+   * Compares the discovered nodes with the nodes that are actually connected, and notifies the dialers of any
+   * difference.
    */
   #compare(): void {
     const { hooks, logger } = this.#options;
@@ -272,8 +277,8 @@ export class Connections {
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);
-      // If the node was released while we were dialing, we aborted the attempt. The connect hook may have ignored the
-      // abort and connected anyway, so disconnect the node now.
+      // If the node was released while we were dialing, we aborted the attempt. The connect hook may have
+      // ignored the abort and connected anyway, so disconnect the node now.
       if (current === undefined && own?.disconnectFor !== undefined)
         this.#disconnect(name, own.disconnectFor);
     };
@@ -319,8 +324,8 @@ export class Connections {
     const { node, attempt, retryMs, error, changed } = failure;
     const topologies = this.#topologies(node);
     const fields = { topologies, node, code: error.code, reason: error.message, attempt, retryMs };
-    // Log a new error as a warning. Log a repeated error at info level on attempts 2, 4, 8 and so on, and otherwise at debug
-    // level.
+    // Log a new error as a warning. Log a repeated error at info level on attempts 2, 4, 8 and so on, and
+    // otherwise at debug level.
     const level = changed ? "warn" : (attempt & (attempt - 1)) === 0 ? "info" : "debug";
     this.#options.logger[level](fields, "cannot connect");
     publish("connectError", () => ({ node, topologies, reason: connectReason(error), error }));

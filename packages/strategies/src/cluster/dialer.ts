@@ -110,8 +110,8 @@ export class Dialer {
   }
 
   /**
-   * Aborts the current attempt, and starts no new attempts until {@link Dialer.resume} is called. An open connection stays
-   * open.
+   * Aborts the current attempt, and starts no new attempts until {@link Dialer.resume} is called. An open
+   * connection stays open.
    */
   pause(): void {
     this.#paused = true;
@@ -203,8 +203,8 @@ export class Dialer {
   }
 
   /**
-   * Handles a disconnect by redialing immediately. If connections keep closing soon after they open, the dialer backs off
-   * instead, to avoid a busy loop.
+   * Handles a disconnect by redialing immediately. If connections keep closing soon after they open, the
+   * dialer backs off instead, to avoid a busy loop.
    */
   #lost(since: number, reason: IsthmusError | undefined): void {
     const { node, delays, clock, events } = this.#options;
@@ -215,8 +215,8 @@ export class Dialer {
   }
 
   /**
-   * Schedules the next attempt. Even a delay of 0 uses a timer, which gives a reconnect from the other node a chance to
-   * arrive first.
+   * Schedules the next attempt. Even a delay of 0 uses a timer, which gives a reconnect from the other node a
+   * chance to arrive first.
    */
   #wait(ms: number): void {
     const { clock } = this.#options;

@@ -10,7 +10,10 @@ export interface DiscoveryRunOptions {
   readonly self: string;
   readonly epmdPort: number | undefined;
   readonly strategy: Strategy;
-  /** Creates the strategy again after a failed start. Without this function, a failed strategy is not restarted. */
+  /**
+   * Creates the strategy again after a failed start. Without this function, a failed strategy is not
+   * restarted.
+   */
   readonly recreate?: (() => Strategy | Promise<Strategy>) | undefined;
   readonly compat: boolean;
   readonly keepsConnections: boolean;

@@ -5,9 +5,9 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { ClusterHooks } from "../strategy.ts";
 
 /**
- * A function to call on a BEAM node, and its first arguments, like libcluster's `{Module, Function, Arguments}`. The node
- * name is appended as the last argument. You may leave out a module's `Elixir.` prefix. A string argument that starts with a
- * colon becomes an atom.
+ * A function to call on a BEAM node, and its first arguments, like libcluster's
+ * `{Module, Function, Arguments}`. The node name is appended as the last argument. You may leave out a
+ * module's `Elixir.` prefix. A string argument that starts with a colon becomes an atom.
  */
 export type Mfa = readonly [module: string, fun: string, args?: readonly Term[]];
 
@@ -26,13 +26,14 @@ export interface MfaHooksOptions {
     options: { readonly signal?: AbortSignal },
   ) => Promise<Term>;
   /**
-   * The function that connects a node. It must return `true` or `ok` on success, `false` if the node is unreachable, and
-   * `ignored` if distribution is not running.
+   * The function that connects a node. It must return `true` or `ok` on success, `false` if the node is
+   * unreachable, and `ignored` if distribution is not running.
    * @default `net_kernel:connect_node`
    */
   readonly connect?: Mfa;
   /**
-   * The function that disconnects a node. The results `true`, `ok`, `false` and `ignored` all count as success.
+   * The function that disconnects a node. The results `true`, `ok`, `false` and `ignored` all count as
+   * success.
    * @default `erlang:disconnect_node`
    */
   readonly disconnect?: Mfa;
@@ -49,13 +50,13 @@ const DISCONNECT: Mfa = ["erlang", "disconnect_node"];
 const LIST_NODES: Mfa = ["erlang", "nodes", [atom("connected")]];
 
 /**
- * Returns hooks that use RPC to make a BEAM node connect and disconnect other nodes, as libcluster does from inside the node.
- * You can replace the default functions, for example with Partisan's.
+ * Returns hooks that use RPC to make a BEAM node connect and disconnect other nodes, as libcluster does from
+ * inside the node. You can replace the default functions, for example with Partisan's.
  *
  * {@link ClusterHooks.listNodes} returns the most recently fetched list, and refreshes it in the background.
  *
- * Since OTP 25, `global` treats a disconnect as a network partition and makes other nodes disconnect too. So prefer `removal:
- * "never"` for visible nodes.
+ * Since OTP 25, `global` treats a disconnect as a network partition and makes other nodes disconnect too. So
+ * prefer `removal: "never"` for visible nodes.
  */
 export function mfaHooks(options: MfaHooksOptions): ClusterHooks {
   return new MfaHooks(options);
@@ -71,8 +72,8 @@ class MfaHooks implements ClusterHooks {
   readonly #downListeners = new Set<(node: string) => void>();
   #asking = false;
   /**
-   * Counts our own connects and disconnects. A fetched node list is ignored as stale if this count changed during the
-   * request.
+   * Counts our own connects and disconnects. A fetched node list is ignored as stale if this count changed
+   * during the request.
    */
   #changes = 0;
   #listError: string | undefined;
@@ -174,7 +175,8 @@ class MfaHooks implements ClusterHooks {
 }
 
 /**
- * Adds a listener and returns a function that removes it. Wrapping the listener allows the same function to be added twice.
+ * Adds a listener and returns a function that removes it. Wrapping the listener allows the same function to
+ * be added twice.
  */
 function subscribe(listeners: Set<(node: string) => void>, listener: (node: string) => void): () => void {
   const own = (node: string): void => listener(node);
@@ -182,7 +184,10 @@ function subscribe(listeners: Set<(node: string) => void>, listener: (node: stri
   return () => listeners.delete(own);
 }
 
-/** Normalizes an `Mfa` for the BEAM. It adds a missing `Elixir.` prefix, and turns strings such as `":name"` into atoms. */
+/**
+ * Normalizes an `Mfa` for the BEAM. It adds a missing `Elixir.` prefix, and turns strings such as `":name"`
+ * into atoms.
+ */
 export function readMfa([module, fun, args = []]: Mfa): Mfa {
   return [
     registeredName(module),

@@ -24,8 +24,8 @@ export interface ClusterNode {
 /** How a topology makes its connections. Set either `node` or your own `hooks`. */
 export interface Connector {
   /**
-   * Our own node, from `@isthmus/core`. It dials the discovered nodes. The topology also treats a discovered node as
-   * connected if other code or the peer opened the connection.
+   * Our own node, from `@isthmus/core`. It dials the discovered nodes. The topology also treats a discovered
+   * node as connected if other code or the peer opened the connection.
    */
   readonly node?: ClusterNode;
   readonly hooks?: ClusterHooks;

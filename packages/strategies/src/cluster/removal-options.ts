@@ -1,7 +1,8 @@
 import * as v from "valibot";
 import { about, flag, milliseconds, whole } from "../schemas.ts";
 
-// The schemas of a topology's `removal`, `guard` and `compat` options, shared by the API and the configuration file.
+// The schemas of a topology's `removal`, `guard` and `compat` options, shared by the API and the
+// configuration file.
 
 const REMOVAL = "must be when_lost, immediately, never, or { grace_ms: MILLISECONDS }.";
 const removal = v.union(
@@ -44,7 +45,10 @@ export const GUARD_OPTIONS = {
   ),
 };
 
-/** The topology options that control what happens to nodes that discovery no longer lists. `guard` is in `GUARD_OPTIONS`. */
+/**
+ * The topology options that control what happens to nodes that discovery no longer lists. `guard` is in
+ * `GUARD_OPTIONS`.
+ */
 export const REMOVAL_OPTIONS = {
   removal: about(
     "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps the connection until it breaks. `immediately` closes the connection, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps the connection even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",

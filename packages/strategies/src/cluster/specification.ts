@@ -17,8 +17,8 @@ import type { TopologySettings } from "./running-topology.ts";
 export interface TopologySpecification extends RemovalOptions {
   /**
    * The strategy to use. This can be a strategy name (`kubernetes`), a libcluster module name
-   * (`Cluster.Strategy.Kubernetes`), a factory from `defineStrategy`, a function that creates a strategy, or a strategy
-   * object.
+   * (`Cluster.Strategy.Kubernetes`), a factory from `defineStrategy`, a function that creates a strategy, or
+   * a strategy object.
    */
   // biome-ignore lint/suspicious/noExplicitAny: each factory has options of its own
   readonly strategy: string | Strategy | StrategyFactory<any> | (() => Strategy | Promise<Strategy>);

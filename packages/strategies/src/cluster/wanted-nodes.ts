@@ -1,9 +1,11 @@
-// Decides which nodes to dial, keep and disconnect, based on the results ("answers") that a topology's strategy reports.
+// Decides which nodes to dial, keep and disconnect, based on the results ("answers") that a topology's
+// strategy reports.
 //
-// A new node is dialed immediately. A missing node is handled with more care, because a broken discovery source looks just
-// like a shrinking cluster. With `removal: when_lost`, a partial answer is merged with the recently listed nodes. With any
-// other `removal` setting, an answer that omits suspiciously many nodes must be confirmed first (see ShrinkGuard). The
-// topology's `removal` setting then applies to the nodes that are still missing.
+// A new node is dialed immediately. A missing node is handled with more care, because a broken discovery
+// source looks just like a shrinking cluster. With `removal: when_lost`, a partial answer is merged with the
+// recently listed nodes. With any other `removal` setting, an answer that omits suspiciously many nodes must
+// be confirmed first (see ShrinkGuard). The topology's `removal` setting then applies to the nodes that are
+// still missing.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Clock, Timer } from "@isthmus/wire";
@@ -39,10 +41,15 @@ export interface WantedNodesOptions {
   readonly events: WantedNodesEvents;
 }
 
-/** A partial discovery result may omit running nodes. So we keep dialing a node for this long after it was last listed. */
+/**
+ * A partial discovery result may omit running nodes. So we keep dialing a node for this long after it was
+ * last listed.
+ */
 const PARTIAL_MS = 60_000;
 
-/** Tracks the nodes that one topology should be connected to, from its discovery results and removal rules. */
+/**
+ * Tracks the nodes that one topology should be connected to, from its discovery results and removal rules.
+ */
 export class WantedNodes {
   readonly #options: WantedNodesOptions;
   #rules: RemovalRules;
@@ -51,15 +58,15 @@ export class WantedNodes {
   #kept: readonly string[] = [];
   #confirmation: Timer | undefined;
   /**
-   * Connected nodes that discovery no longer lists. Each maps to its grace period timer, or to undefined if it has no
-   * deadline.
+   * Connected nodes that discovery no longer lists. Each maps to its grace period timer, or to undefined if
+   * it has no deadline.
    */
   readonly #leaving = new Map<string, Timer | undefined>();
   /** When discovery last listed each node. A result that is not partial resets this map. */
   readonly #listedAt = new Map<string, number>();
   /**
-   * The time at which the strategy was replaced. It is cleared once the nodes that only the old strategy listed have been
-   * released.
+   * The time at which the strategy was replaced. It is cleared once the nodes that only the old strategy
+   * listed have been released.
    */
   #replacedAt: number | undefined;
   /** Whether the new strategy has a fixed list of nodes, so that even an empty result can be trusted. */
@@ -78,7 +85,10 @@ export class WantedNodes {
     return this.#wanted;
   }
 
-  /** Nodes that the last discovery answer omitted, but that we keep until later answers confirm that they are gone. */
+  /**
+   * Nodes that the last discovery answer omitted, but that we keep until later answers confirm that they are
+   * gone.
+   */
   get kept(): readonly string[] {
     return this.#kept;
   }
@@ -98,8 +108,8 @@ export class WantedNodes {
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
     if (this.#replacedAt !== undefined && isPartial) {
-      // If the new strategy's partial result has changed, a missing node may still appear in a later result. So restart
-      // the wait before missing nodes are removed.
+      // If the new strategy's partial result has changed, a missing node may still appear in a later result.
+      // So restart the wait before missing nodes are removed.
       if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
       this.#last = new Set(answer);
     }
@@ -122,9 +132,10 @@ export class WantedNodes {
   }
 
   /**
-   * Handles a failure of discovery. All nodes are kept, and any removal that was waiting for confirmation is cancelled.
-   * @param isEmpty whether discovery failed by finding no nodes. With `removal: when_lost`, disconnected nodes are then
-   * forgotten after `PARTIAL_MS`.
+   * Handles a failure of discovery. All nodes are kept, and any removal that was waiting for confirmation is
+   * cancelled.
+   * @param isEmpty whether discovery failed by finding no nodes. With `removal: when_lost`, disconnected
+   * nodes are then forgotten after `PARTIAL_MS`.
    */
   failed(isEmpty = false): void {
     if (isEmpty && this.#rules.removal === "when_lost" && this.#replacedAt === undefined)
@@ -140,7 +151,9 @@ export class WantedNodes {
     this.#options.connections.release(node, this.#options.owner, false);
   }
 
-  /** Switches to a new strategy and new removal rules. Grace periods that have already started keep running. */
+  /**
+   * Switches to a new strategy and new removal rules. Grace periods that have already started keep running.
+   */
   replace(rules: RemovalRules, isFixed = false): void {
     this.#cancelConfirmation();
     this.#isFixed = isFixed;
@@ -169,7 +182,10 @@ export class WantedNodes {
     this.#confirmation = undefined;
   }
 
-  /** Completes a partial result with the nodes from earlier results that are still connected or were listed recently. */
+  /**
+   * Completes a partial result with the nodes from earlier results that are still connected or were listed
+   * recently.
+   */
   #addKnown(answer: Set<string>): void {
     const { connections, clock } = this.#options;
     const now = clock.now();
@@ -181,8 +197,8 @@ export class WantedNodes {
   }
 
   /**
-   * Disconnects the unlisted nodes that `removal: when_lost` has kept connected. Called when the strategy that found them is
-   * replaced or removed.
+   * Disconnects the unlisted nodes that `removal: when_lost` has kept connected. Called when the strategy
+   * that found them is replaced or removed.
    */
   #releaseLeaving(): void {
     const { connections, owner } = this.#options;
@@ -233,23 +249,32 @@ export class WantedNodes {
   }
 }
 
-/** Decides when a discovery answer omits so many nodes that it must be confirmed before those nodes are removed. */
+/**
+ * Decides when a discovery answer omits so many nodes that it must be confirmed before those nodes are
+ * removed.
+ */
 export interface ShrinkGuardOptions {
   /**
-   * An answer that lists fewer nodes than this, not counting our own, is suspicious. Set this option to 0 to trust an empty
-   * answer.
+   * An answer that lists fewer nodes than this, not counting our own, is suspicious. Set this option to 0 to
+   * trust an empty answer.
    * @default 1, so only an empty answer is suspicious
    */
   readonly minimumNodes?: number | undefined;
-  /** An answer that omits more than this fraction of the known nodes is suspicious. @default 1, which turns this check off */
+  /**
+   * An answer that omits more than this fraction of the known nodes is suspicious.
+   * @default 1, which turns this check off
+   */
   readonly maximumRemovalFraction?: number | undefined;
   /**
-   * The missing nodes are removed after this many suspicious answers in a row. Set this option to 1 to trust every answer
-   * immediately.
+   * The missing nodes are removed after this many suspicious answers in a row. Set this option to 1 to trust
+   * every answer immediately.
    * @default 3
    */
   readonly confirmations?: number | undefined;
-  /** A suspicious answer is also trusted if no newer answer arrives within this many milliseconds. @default 30000 */
+  /**
+   * A suspicious answer is also trusted if no newer answer arrives within this many milliseconds.
+   * @default 30000
+   */
   readonly confirmMs?: number | undefined;
 }
 

@@ -78,7 +78,8 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
 }
 
 function refused(answered: number, path: string, text: string, retryAfter?: string): Error {
-  // Consul returns 409 both for a conflicting transaction and for a missing permission. Report a missing permission as 403.
+  // Consul returns 409 both for a conflicting transaction and for a missing permission. Report a missing
+  // permission as 403.
   const status = answered === 409 && text.includes("Permission denied") ? 403 : answered;
   const todo = status === 401 || status === 403 ? "Check the token and its policies." : "Check Consul's log.";
   return strategiesError("HTTP_STATUS", `Consul answered /v1${path} with status ${status}. ${todo}`, {
@@ -124,7 +125,8 @@ export function catalogInstances(answer: unknown): ConsulInstance[] {
 /**
  * Parses the response to `GET /v1/agent/health/service/name/:name` (a list) or `.../id/:id` (a single entry).
  * @param passing whether to drop instances with a failing check, since this endpoint has no such filter
- * @param matching the response to `GET /v1/agent/services`. Instances that are missing from that response are dropped.
+ * @param matching the response to `GET /v1/agent/services`. Instances that are missing from that response are
+ * dropped.
  */
 export function agentInstances(answer: unknown, passing: boolean, matching?: unknown): ConsulInstance[] {
   const single = "Service" in asObject(answer);

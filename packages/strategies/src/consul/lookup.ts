@@ -10,7 +10,10 @@ import {
   healthInstances,
 } from "./consul-api.ts";
 
-/** Selects all instances with a service name, or one instance by its ID. Only Consul's `agent` API supports IDs. */
+/**
+ * Selects all instances with a service name, or one instance by its ID. Only Consul's `agent` API supports
+ * IDs.
+ */
 export type ConsulService = { readonly id: string } | { readonly name: string };
 
 /** A query for the instances of a service. */
@@ -25,7 +28,9 @@ interface LookupDetails {
   readonly dc: string | undefined;
   readonly filter: string | undefined;
   readonly passing: boolean;
-  /** What to use as the host part of node names: the instance's IP address, or the name of its Consul node. */
+  /**
+   * What to use as the host part of node names: the instance's IP address, or the name of its Consul node.
+   */
   readonly expected: "ip" | "host";
   /** @default the basename of our own node */
   readonly nodeBasename: string | undefined;
@@ -34,16 +39,16 @@ interface LookupDetails {
 /** The parameters that can change from one query to the next. */
 export interface LookupRound {
   /**
-   * The `X-Consul-Index` of the previous response. With it, the query blocks until the data changes or `waitMs` has passed.
-   * The `agent` API does not support blocking.
+   * The `X-Consul-Index` of the previous response. With it, the query blocks until the data changes or
+   * `waitMs` has passed. The `agent` API does not support blocking.
    */
   readonly index?: string | undefined;
   readonly waitMs: number;
   /** Our own node's basename. */
   readonly basename: string;
   /**
-   * If true, hosts from the `catalog` API are always the Consul node's address and never the service's address. This
-   * imitates libcluster_consul.
+   * If true, hosts from the `catalog` API are always the Consul node's address and never the service's
+   * address. This imitates libcluster_consul.
    */
   readonly compat: boolean;
   readonly signal: AbortSignal;
@@ -59,8 +64,8 @@ export interface LookupAnswer {
 }
 
 /**
- * Returns the timeout for a blocking query. Consul adds up to 1/16 of the wait time as jitter, and we allow another 10 s for
- * the network.
+ * Returns the timeout for a blocking query. Consul adds up to 1/16 of the wait time as jitter, and we allow
+ * another 10 s for the network.
  */
 export function queryTimeoutMs(waitMs: number): number {
   return Math.ceil((waitMs * 17) / 16) + 10_000;
@@ -118,7 +123,8 @@ async function askAgent(lookup: ConsulLookup & { using: "agent" }, { signal }: L
   const { status, value } = await askConsul(access, {
     path: `/agent/health/service/${which}`,
     query: { dc },
-    // The status reflects the health checks (429 for warning, 503 for critical), but the body still lists the instances.
+    // The status reflects the health checks (429 for warning, 503 for critical), but the body still lists the
+    // instances.
     accept: [404, 429, 503],
     signal,
   });

@@ -19,8 +19,9 @@ interface Watched {
 }
 
 /**
- * Runs the lookups in each datacenter, and watches the list of datacenters. Consul still lists an unreachable datacenter, so
- * we keep its nodes. They are dropped only when the datacenter's servers are removed from Consul.
+ * Runs the lookups in each datacenter, and watches the list of datacenters. Consul still lists an unreachable
+ * datacenter, so we keep its nodes. They are dropped only when the datacenter's servers are removed from
+ * Consul.
  */
 export function watchMultisite(
   merged: MergedNodes,

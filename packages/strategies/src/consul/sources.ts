@@ -13,8 +13,8 @@ import type { MultisiteLookup } from "./multisite.ts";
 export type ServiceOption = string | { readonly name: string } | { readonly id: string };
 
 /**
- * The Consul API to query. Give its name, or an object that also overrides the strategy's options for that API, such as `{
- * health: { dc: "eu", passing: true } }`.
+ * The Consul API to query. Give its name, or an object that also overrides the strategy's options for that
+ * API, such as `{ health: { dc: "eu", passing: true } }`.
  */
 export type ListUsing = string | Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
@@ -67,7 +67,10 @@ const MULTISITE_OPTIONS = {
   ),
 };
 
-/** The parsed {@link SOURCE_OPTIONS}. An undefined option falls back to its environment variable or to Consul's default. */
+/**
+ * The parsed {@link SOURCE_OPTIONS}. An undefined option falls back to its environment variable or to
+ * Consul's default.
+ */
 export type SourceOptions = OptionsOf<typeof SOURCE_OPTIONS>;
 
 /** The queries that `list_using` asks for. */

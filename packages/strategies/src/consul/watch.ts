@@ -9,7 +9,10 @@ export interface WatchOptions {
   readonly intervalMs: number;
   /** How long a blocking query waits for a change. 0 turns blocking queries off. */
   readonly waitMs: number;
-  /** Whether a result with no instances is valid. If false, the disappearance of the last instance counts as a failure. */
+  /**
+   * Whether a result with no instances is valid. If false, the disappearance of the last instance counts as a
+   * failure.
+   */
   readonly emptyIsValid: boolean;
   readonly usePort: boolean;
 }
@@ -44,8 +47,8 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   const discover = async (signal: AbortSignal): Promise<PollAnswer> => {
     const startedAt = clock.now();
     const from = index;
-    // Clear the index, so that the retry after a failed query does not block. An agent that lost its state may never reach
-    // the old index again.
+    // Clear the index, so that the retry after a failed query does not block. An agent that lost its state
+    // may never reach the old index again.
     index = undefined;
     hurry = new AbortController();
     const { index: next, ...found } = await (from === undefined ? ask(from, signal) : wait(from, signal));
@@ -71,8 +74,8 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
 }
 
 /**
- * Creates the error for an empty result. Such a result is suspect, because Consul also returns no instances if the token
- * lacks a permission or if Consul has lost its state.
+ * Creates the error for an empty result. Such a result is suspect, because Consul also returns no instances
+ * if the token lacks a permission or if Consul has lost its state.
  */
 function emptied(using: string, which: string): Error {
   const message =

@@ -15,10 +15,10 @@ export interface Command {
 const MAX_STDERR = 500;
 
 /**
- * Runs a command and returns its output. If `signal` is aborted or the output is too large, the command's process group is
- * killed.
- * @throws IsthmusError `DISCOVERY_FAILED` if the command cannot be started, exits with a non-zero status or prints too much.
- * If `signal` is aborted, its reason is thrown instead.
+ * Runs a command and returns its output. If `signal` is aborted or the output is too large, the command's
+ * process group is killed.
+ * @throws IsthmusError `DISCOVERY_FAILED` if the command cannot be started, exits with a non-zero status or
+ * prints too much. If `signal` is aborted, its reason is thrown instead.
  */
 export async function runCommand(command: Command, signal: AbortSignal): Promise<string> {
   signal.throwIfAborted();
@@ -69,7 +69,8 @@ function killGroup(child: ChildProcess): void {
   } catch {
     // The process has already exited.
   }
-  // Close the pipes, because a child that has left the process group survives the kill and could keep them open.
+  // Close the pipes, because a child that has left the process group survives the kill and could keep them
+  // open.
   child.stdout?.destroy();
   child.stderr?.destroy();
 }

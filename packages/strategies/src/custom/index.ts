@@ -106,8 +106,8 @@ type Options = OptionsOf<typeof OPTIONS>;
 export type CustomStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Reads node names from your own source, which can be a function, a module, a command, a file or a URL. Text output must be a
- * JSON array or have one name per line. If any name is invalid, the whole poll fails.
+ * Reads node names from your own source, which can be a function, a module, a command, a file or a URL. Text
+ * output must be a JSON array or have one name per line. If any name is invalid, the whole poll fails.
  */
 export const custom = defineStrategy({
   name: "custom",

@@ -16,9 +16,11 @@ export type CustomModule =
   | { readonly discover: (context: CustomModuleContext) => unknown };
 
 /**
- * Loads a module whose default export is a strategy, a result of `defineStrategy`, or a function that returns names.
+ * Loads a module whose default export is a strategy, a result of `defineStrategy`, or a function that returns
+ * names.
  * @param path a path relative to the working directory, or a `file:` URL
- * @throws IsthmusError `DISCOVERY_FAILED` if there is no such export, or `STRATEGY_FAILED` if the module cannot be loaded
+ * @throws IsthmusError `DISCOVERY_FAILED` if there is no such export, or `STRATEGY_FAILED` if the module
+ * cannot be loaded
  */
 export async function loadModule(
   path: string,

@@ -12,8 +12,8 @@ import type { Endpoint } from "../strategy.ts";
 export const MAX_NAMES = 10_000;
 
 /**
- * Reads node names from text: a JSON array, or one name per line. Empty lines and lines that start with `#` are
- * ignored.
+ * Reads node names from text: a JSON array, or one name per line. Empty lines and lines that start with `#`
+ * are ignored.
  * @param source how errors refer to the source, such as "The file nodes.txt"
  * @param basename see {@link checkNames}
  * @throws IsthmusError `DISCOVERY_FAILED`
@@ -35,10 +35,10 @@ export function parseNames(text: string, source: string, basename?: string): str
 }
 
 /**
- * Returns the values at a path in a JSON text. The path is a list of keys separated by dots, where `*` selects every item.
- * Missing values are skipped, for example when a machine has no address yet.
- * @throws IsthmusError `DISCOVERY_FAILED` if the text is not JSON or the first key is missing, which suggests that the
- * wrong service answered
+ * Returns the values at a path in a JSON text. The path is a list of keys separated by dots, where `*`
+ * selects every item. Missing values are skipped, for example when a machine has no address yet.
+ * @throws IsthmusError `DISCOVERY_FAILED` if the text is not JSON or the first key is missing, which suggests
+ * that the wrong service answered
  */
 export function textsAt(text: string, path: string, source: string): unknown[] {
   let json: unknown;
@@ -67,7 +67,10 @@ function valuesAt(json: unknown, path: string): unknown[] {
   return found;
 }
 
-/** The paths to a node's name, address and port within an item. If no path is set, the item itself is the name. */
+/**
+ * The paths to a node's name, address and port within an item. If no path is set, the item itself is the
+ * name.
+ */
 export interface ItemPaths {
   readonly namePath: string | undefined;
   readonly addressPath: string | undefined;
@@ -77,8 +80,8 @@ export interface ItemPaths {
 
 /**
  * Builds nodes from the items that {@link textsAt} found. An item with a missing field is skipped.
- * @throws IsthmusError `DISCOVERY_FAILED` if an address or port is invalid, if every item lacks a field, or if
- * {@link checkNames} rejects a name
+ * @throws IsthmusError `DISCOVERY_FAILED` if an address or port is invalid, if every item lacks a field, or
+ * if {@link checkNames} rejects a name
  */
 export function nodesIn(items: readonly unknown[], paths: ItemPaths, source: string): PollAnswer {
   const { namePath, addressPath, portPath, nodeBasename } = paths;
@@ -111,8 +114,8 @@ const ENDPOINT = v.object({
 /**
  * Checks a list of node names, and removes duplicates.
  * @param basename if given, a name without `@` is treated as a host, and becomes `basename@host`
- * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid name. The whole
- * list is rejected, because one bad entry suggests that the source is broken.
+ * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid
+ * name. The whole list is rejected, because one bad entry suggests that the source is broken.
  */
 export function checkNames(value: unknown, source: string, basename?: string): string[] {
   if (!Array.isArray(value))
@@ -139,7 +142,10 @@ export function checkNames(value: unknown, source: string, basename?: string): s
   return [...names];
 }
 
-/** The placeholders that kubectl, jq, the AWS CLI and Go templates print for a machine that has no address yet. */
+/**
+ * The placeholders that kubectl, jq, the AWS CLI and Go templates print for a machine that has no address
+ * yet.
+ */
 const NO_ADDRESS = /^(<none>|<nil>|<no value>|<pending>|null|None)$/;
 
 function isHostName(host: string): boolean {

@@ -28,7 +28,8 @@ const PER_PAGE = 200;
 
 /**
  * Lists all running droplets. This includes GPU droplets, which the API omits unless asked for them.
- * @throws IsthmusError the same errors as `httpJson`, and `HTTP_BODY_INVALID` if a response is not a list of droplets
+ * @throws IsthmusError the same errors as `httpJson`, and `HTTP_BODY_INVALID` if a response is not a list of
+ * droplets
  */
 export async function listDroplets(
   options: DropletOptions,
@@ -38,7 +39,8 @@ export async function listDroplets(
   // Key the droplets by ID, because a droplet may move to the next page between requests and be listed twice.
   const droplets = new Map<number, Droplet>();
   await addDroplets(droplets, options, { tag_name: tagName, name }, signal);
-  // The API does not accept `type` and `tag_name` together, so `addDroplets` checks the tags of GPU droplets itself.
+  // The API does not accept `type` and `tag_name` together, so `addDroplets` checks the tags of GPU droplets
+  // itself.
   await addDroplets(droplets, options, { type: "gpus", name }, signal);
   return [...droplets.values()];
 }

@@ -44,8 +44,8 @@ const OPTIONS = {
       parsed<HealthCheck>("a map with the key port, and optionally timeout and failures", readHealthCheck),
     ),
   ),
-  // DigitalOcean allows 5,000 requests per hour, and each poll makes two requests. At the default interval, 40 nodes
-  // can all poll without exceeding that limit.
+  // DigitalOcean allows 5,000 requests per hour, and each poll makes two requests. At the default interval,
+  // 40 nodes can all poll without exceeding that limit.
   pollingInterval: pollingInterval(60_000, 100),
   baseUrl: about("The URL of the DigitalOcean API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
   timeout: about(
@@ -96,7 +96,10 @@ export const digitalocean = defineStrategy({
   },
 });
 
-/** Parses `health_check`. It also accepts libcluster_droplet's form, which is a list of `tcp` followed by the options. */
+/**
+ * Parses `health_check`. It also accepts libcluster_droplet's form, which is a list of `tcp` followed by the
+ * options.
+ */
 function readHealthCheck(value: unknown): HealthCheck | undefined {
   const isList = Array.isArray(value) && /^:?tcp$/.test(String(value[0]));
   const given: unknown = isList ? Object.assign({}, ...value.slice(1)) : value;

@@ -14,9 +14,15 @@ export type DnsRecordType = "A" | "AAAA" | "SRV";
 
 /** The result of a DNS lookup. */
 export interface DnsAnswer {
-  /** `nodata` means that the name exists but has no records of this type. `nxdomain` means that the name does not exist. */
+  /**
+   * `nodata` means that the name exists but has no records of this type. `nxdomain` means that the name does
+   * not exist.
+   */
   readonly outcome: "found" | "nodata" | "nxdomain";
-  /** IP addresses in Erlang's notation, or the targets of SRV records. The list is empty unless the outcome is `found`. */
+  /**
+   * IP addresses in Erlang's notation, or the targets of SRV records. The list is empty unless the outcome is
+   * `found`.
+   */
   readonly hosts: readonly string[];
   /** Whether the answer is known to be missing some records. */
   readonly partial?: boolean;
@@ -30,8 +36,8 @@ export interface DnsQuery {
   /** Whether to use the search list, as `inet_res:getbyname` does and `inet_res:lookup` does not. */
   readonly search: boolean;
   /**
-   * The name of a Kubernetes service's port. If it is set, SRV records are looked up at `_PORT._tcp.NAME` first, and then at
-   * `NAME`, where CoreDNS also serves SRV records.
+   * The name of a Kubernetes service's port. If it is set, SRV records are looked up at `_PORT._tcp.NAME`
+   * first, and then at `NAME`, where CoreDNS also serves SRV records.
    */
   readonly port?: string | undefined;
   readonly signal: AbortSignal;
@@ -40,8 +46,8 @@ export interface DnsQuery {
 /** Looks up DNS records. */
 export interface DnsResolver {
   /**
-   * @throws IsthmusError `DISCOVERY_FAILED` if no server gives a usable answer. `context.reason` is then the response code,
-   * `TIMEOUT` or a system error code. If the signal is aborted, its reason is thrown instead.
+   * @throws IsthmusError `DISCOVERY_FAILED` if no server gives a usable answer. `context.reason` is then the
+   * response code, `TIMEOUT` or a system error code. If the signal is aborted, its reason is thrown instead.
    */
   resolve(query: DnsQuery): Promise<DnsAnswer>;
 }
@@ -70,9 +76,9 @@ export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
 }
 
 /**
- * Tries each name in order, and returns the first answer that has records. If no name has records and a lookup failed,
- * the error is thrown, because the failed lookup might have found records. Otherwise the outcome is `nodata` if any
- * name exists, and `nxdomain` if no name exists.
+ * Tries each name in order, and returns the first answer that has records. If no name has records and a
+ * lookup failed, the error is thrown, because the failed lookup might have found records. Otherwise the
+ * outcome is `nodata` if any name exists, and `nxdomain` if no name exists.
  */
 async function firstFound(
   names: readonly string[],
@@ -131,8 +137,8 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
 }
 
 /**
- * Whether a reply only refers us to other name servers. A server without recursion sends such referrals, which look like
- * empty answers (RFC 2308, section 2.2).
+ * Whether a reply only refers us to other name servers. A server without recursion sends such referrals,
+ * which look like empty answers (RFC 2308, section 2.2).
  */
 function isReferral({ rcode, flag_aa, flag_ra, answers = [], authorities = [] }: Reply): boolean {
   const isEmpty = rcode === "NOERROR" && answers.length === 0 && !flag_aa && !flag_ra;

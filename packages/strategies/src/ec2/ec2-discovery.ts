@@ -2,7 +2,9 @@ import { strategiesError } from "../errors.ts";
 import type { Ec2Api, Ec2Filter, Ec2Instance } from "./ec2-api.ts";
 import type { InstanceMetadata } from "./instance-metadata.ts";
 
-/** The tag values to match: a string, a list of strings, or a function that computes them from the tag's name. */
+/**
+ * The tag values to match: a string, a list of strings, or a function that computes them from the tag's name.
+ */
 export type TagValue =
   | string
   | readonly string[]
@@ -22,7 +24,9 @@ export interface Ec2Search {
   readonly region: string | undefined;
 }
 
-/** Finds the addresses of matching EC2 instances. Our own region and tag value are looked up once and cached. */
+/**
+ * Finds the addresses of matching EC2 instances. Our own region and tag value are looked up once and cached.
+ */
 export class Ec2Discovery {
   readonly #search: Ec2Search;
   readonly #metadata: InstanceMetadata;

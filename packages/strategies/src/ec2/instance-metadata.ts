@@ -3,13 +3,15 @@ import { type HttpAnswer, httpRequest } from "../http/http-client.ts";
 
 /** Facts about our own EC2 instance. */
 export interface InstanceMetadata {
-  /** @throws IsthmusError `DISCOVERY_FAILED` if the metadata service is unavailable, for example outside EC2 */
+  /**
+   * @throws IsthmusError `DISCOVERY_FAILED` if the metadata service is unavailable, for example outside EC2
+   */
   region(signal: AbortSignal): Promise<string>;
   /** @throws IsthmusError `DISCOVERY_FAILED` */
   instanceId(signal: AbortSignal): Promise<string>;
   /**
-   * Returns the value of a tag. The result is undefined if the tag is missing, or if the instance does not expose tags in
-   * its metadata. By default, instances do not.
+   * Returns the value of a tag. The result is undefined if the tag is missing, or if the instance does not
+   * expose tags in its metadata. By default, instances do not.
    * @throws IsthmusError `DISCOVERY_FAILED`
    */
   tag(name: string, signal: AbortSignal): Promise<string | undefined>;

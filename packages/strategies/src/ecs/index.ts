@@ -52,7 +52,9 @@ export const ecs = defineStrategy({
   },
 });
 
-/** Extracts a task's addresses and DNS name. Only tasks in the `awsvpc` network mode have their own addresses. */
+/**
+ * Extracts a task's addresses and DNS name. Only tasks in the `awsvpc` network mode have their own addresses.
+ */
 function hostsOf({ attachments, containers }: JsonObject) {
   const { details } = asObjects(attachments).find(({ type }) => type === "ElasticNetworkInterface") ?? {};
   const detail = (wanted: string) =>

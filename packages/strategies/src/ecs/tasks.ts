@@ -31,12 +31,15 @@ type TaskSearch = OptionsOf<typeof TASK_OPTIONS>;
 /** How many tasks one request can describe. */
 const BATCH = 100;
 /**
- * The task states that count as running. ACTIVATING is included, because such a task's containers are already running and its
- * health check may be waiting for the cluster to form.
+ * The task states that count as running. ACTIVATING is included, because such a task's containers are already
+ * running and its health check may be waiting for the cluster to form.
  */
 const RUNNING_STATES = ["ACTIVATING", "RUNNING"];
 
-/** Returns a function that lists the running tasks, except those being stopped. Each running task's details are cached. */
+/**
+ * Returns a function that lists the running tasks, except those being stopped. Each running task's details
+ * are cached.
+ */
 export function runningTasks(
   search: TaskSearch,
 ): (signal: AbortSignal, logger: Logger) => Promise<JsonObject[]> {
@@ -58,7 +61,8 @@ export function runningTasks(
         for (const arn of page["taskArns"]) listed.add(arn);
         return asText(page["nextToken"]);
       }).catch((error: unknown) => {
-        // A service that has not been created yet has no tasks. If none of the services exists, the options are wrong.
+        // A service that has not been created yet has no tasks. If none of the services exists, the options
+        // are wrong.
         const isMissing =
           isIsthmusError(error) && String(error.context["body"]).includes("ServiceNotFoundException");
         if (!isMissing || notFound.push(serviceName) === wanted.length) throw error;
@@ -78,7 +82,10 @@ export function runningTasks(
   };
 }
 
-/** Determines the cluster and services to search. If the options omit them, they come from our own task's metadata. */
+/**
+ * Determines the cluster and services to search. If the options omit them, they come from our own task's
+ * metadata.
+ */
 async function locate(search: TaskSearch, signal: AbortSignal) {
   const { cluster, service: services, region, endpoint } = search;
   const open = (arn: string) => awsApi(ECS, { region: region ?? arn.split(":")[3], endpoint });
@@ -93,7 +100,8 @@ async function locate(search: TaskSearch, signal: AbortSignal) {
     throw notFrom("the ECS task metadata endpoint", "metadata_endpoint");
   const call = await open(arn);
   if (services !== undefined) return { call, cluster: ownCluster, services };
-  // Ask the API which service our task belongs to, because some platforms omit the service from the task metadata.
+  // Ask the API which service our task belongs to, because some platforms omit the service from the task
+  // metadata.
   const { tasks } = await call("DescribeTasks", { cluster: ownCluster, tasks: [arn] }, signal);
   const service = serviceOf(asObjects(tasks)[0] ?? {});
   if (service === undefined) throw failed(`This task (${arn}) does not belong to an ECS service.`);

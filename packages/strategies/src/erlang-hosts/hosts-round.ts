@@ -27,8 +27,8 @@ export class HostsRound {
   }
 
   /**
-   * Asks these hosts for their nodes, and drops all other hosts from the cache. If a host does not answer, its cached nodes
-   * are used.
+   * Asks these hosts for their nodes, and drops all other hosts from the cache. If a host does not answer,
+   * its cached nodes are used.
    * @throws IsthmusError `DISCOVERY_FAILED` when no host answers
    */
   async run(hosts: readonly string[], signal: AbortSignal): Promise<string[]> {

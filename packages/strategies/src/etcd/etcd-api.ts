@@ -26,7 +26,10 @@ export const ETCD_OPTIONS = {
 
 type Options = OptionsOf<typeof ETCD_OPTIONS>;
 
-/** Sends a request to etcd. `path` is the part after `/v3`. @throws IsthmusError the same errors as `httpJson` */
+/**
+ * Sends a request to etcd. `path` is the part after `/v3`.
+ * @throws IsthmusError the same errors as `httpJson`
+ */
 type EtcdCall = (path: string, body: object, signal: AbortSignal) => Promise<JsonObject>;
 
 /**
@@ -60,8 +63,8 @@ export function etcdApi(given: Options): EtcdCall {
     const logIn = (member: string): Promise<string | undefined> =>
       post(member, "/auth/authenticate", { name, password }).then(
         (answer) => asText(answer["token"]),
-        // If authentication is off, continue without a token, as etcd's own client does. This lets you configure the clients
-        // before you turn authentication on.
+        // If authentication is off, continue without a token, as etcd's own client does. This lets you
+        // configure the clients before you turn authentication on.
         (error: unknown) => (isAuthenticationOff(error) ? undefined : Promise.reject(error)),
       );
     for (let index = current, left = endpoints.length, expired = 0; ; ) {
@@ -71,8 +74,8 @@ export function etcdApi(given: Options): EtcdCall {
         return await post(member, path, body, token);
       } catch (error) {
         token = undefined;
-        // The token may have expired, so log in again and retry once. Any refusal counts, because etcd releases use
-        // different HTTP statuses for an expired token.
+        // The token may have expired, so log in again and retry once. Any refusal counts, because etcd
+        // releases use different HTTP statuses for an expired token.
         if (isRefusal(error) && hadToken && expired++ === 0) continue;
         if (signal.aborted || isRefusal(error) || --left === 0) throw error;
         current = index = (index + 1) % endpoints.length;
@@ -81,7 +84,10 @@ export function etcdApi(given: Options): EtcdCall {
   };
 }
 
-/** Unwraps a response. Streaming calls such as lease renewal nest their result, and report errors with status 200. */
+/**
+ * Unwraps a response. Streaming calls such as lease renewal nest their result, and report errors with
+ * status 200.
+ */
 function resultOf(answer: JsonObject): JsonObject {
   const problem = asText(asObject(answer["error"])["message"]);
   if (problem !== undefined) {
@@ -98,8 +104,8 @@ function isAuthenticationOff(error: unknown): boolean {
 }
 
 /**
- * Fills in the options from etcdctl's environment variables. Call this only if `endpoints` is not set. Otherwise the
- * credentials in those variables could be sent to a different etcd cluster.
+ * Fills in the options from etcdctl's environment variables. Call this only if `endpoints` is not set.
+ * Otherwise the credentials in those variables could be sent to a different etcd cluster.
  */
 function withEnvironment(given: Options): Options {
   const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;

@@ -46,7 +46,8 @@ const OPTIONS = {
 };
 
 /**
- * A full instance record includes its startup script and SSH keys (up to 512 KiB), so we request only the fields that we use.
+ * A full instance record includes its startup script and SSH keys (up to 512 KiB), so we request only the
+ * fields that we use.
  */
 const INSTANCE_FIELDS = "name,zone,hostname,status,networkInterfaces(networkIP,ipv6Address)";
 const ONE_ZONE_FIELDS = `kind,nextPageToken,warning/code,items(${INSTANCE_FIELDS})`;
@@ -55,7 +56,9 @@ const ALL_ZONES_FIELDS = `kind,nextPageToken,warning/code,unreachables,items/*/w
 /** Selects the Compute Engine instances that run the nodes. */
 export type GceOptions = OptionsInput<typeof OPTIONS>;
 
-/** Discovers nodes on running Google Compute Engine instances that have the given labels, like libcluster_gce. */
+/**
+ * Discovers nodes on running Google Compute Engine instances that have the given labels, like libcluster_gce.
+ */
 export const gce = defineStrategy({
   name: "gce",
   options: OPTIONS,
@@ -125,8 +128,8 @@ function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSign
 }
 
 /**
- * Reads the access token from `token_file` or the metadata server. We do not cache the token, because the metadata server
- * already caches and renews it.
+ * Reads the access token from `token_file` or the metadata server. We do not cache the token, because the
+ * metadata server already caches and renews it.
  */
 async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
   if (options.tokenFile !== undefined) {

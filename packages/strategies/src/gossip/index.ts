@@ -15,8 +15,8 @@ const BROADCAST = "255.255.255.255";
 const DEFAULT_EXPIRY_MS = 60_000;
 
 /**
- * The schema for an IP address. It also accepts a list of four numbers, which is how an Erlang address tuple is written in
- * YAML.
+ * The schema for an IP address. It also accepts a list of four numbers, which is how an Erlang address tuple
+ * is written in YAML.
  */
 const ipAddress = parsed<string>("an IP address", (value) => {
   const text = Array.isArray(value) ? value.join(".") : value;
@@ -91,11 +91,11 @@ const OPTIONS = {
 export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as libcluster's
- * `Cluster.Strategy.Gossip`, including encrypted heartbeats.
+ * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as
+ * libcluster's `Cluster.Strategy.Gossip`, including encrypted heartbeats.
  *
- * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. If a secret is
- * set, the sender must also know the secret.
+ * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. If
+ * a secret is set, the sender must also know the secret.
  */
 export const gossip = defineStrategy({
   name: "gossip",

@@ -8,8 +8,8 @@ export type GossipPacket =
   /** Our own heartbeat, which multicast loops back to us. */
   | { readonly kind: "own" }
   /**
-   * A packet that is not meant for us. It comes from unrelated software, or it is encrypted when we expect plain text, or the
-   * other way around.
+   * A packet that is not meant for us. It comes from unrelated software, or it is encrypted when we expect
+   * plain text, or the other way around.
    */
   | { readonly kind: "foreign" }
   /** The packet starts with the heartbeat prefix, but the rest is invalid. */
@@ -33,7 +33,9 @@ export function encodeHeartbeat(node: string): Buffer {
   return Buffer.concat([PREFIX, encode(new TermMap([[atom("node"), atom(node)]]))]);
 }
 
-/** Encrypts a heartbeat with AES-256-CBC and PKCS#7 padding. The result starts with the initialization vector. */
+/**
+ * Encrypts a heartbeat with AES-256-CBC and PKCS#7 padding. The result starts with the initialization vector.
+ */
 export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = randomBytes(IV_BYTES)): Buffer {
   const cipher = createCipheriv(CIPHER, key, iv);
   return Buffer.concat([iv, cipher.update(heartbeat), cipher.final()]);
@@ -47,7 +49,8 @@ export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = ra
 export function decodeGossipPacket(packet: Buffer, self: string, key?: Buffer): GossipPacket {
   const isPlain = hasPrefix(packet);
   if (key === undefined) return isPlain ? readHeartbeat(packet, self) : { kind: "foreign" };
-  // An encrypted packet starts with random bytes, so a packet that starts with `heartbeat::` is not encrypted.
+  // An encrypted packet starts with random bytes, so a packet that starts with `heartbeat::` is not
+  // encrypted.
   if (isPlain) return { kind: "foreign" };
   const plain = decrypt(packet, key);
   return plain !== undefined && hasPrefix(plain) ? readHeartbeat(plain, self) : { kind: "undecryptable" };

@@ -10,7 +10,10 @@ export interface PacketLimits {
 
 const WINDOW_MS = 1000;
 
-/** Limits packets per second, so that we spend no time decoding a flood of packets. The counts are reset every second. */
+/**
+ * Limits packets per second, so that we spend no time decoding a flood of packets. The counts are reset every
+ * second.
+ */
 export class RateLimit {
   readonly #limits: PacketLimits;
   readonly #clock: Clock;

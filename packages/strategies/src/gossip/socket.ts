@@ -8,7 +8,9 @@ export interface GossipSocketOptions {
   readonly ifAddr: string;
   /** Destination: a multicast group, or a broadcast address with `broadcastOnly`. */
   readonly multicastAddr: string;
-  /** The local address of the interface to use, such as `::%eth0` for IPv6. If undefined, the system chooses. */
+  /**
+   * The local address of the interface to use, such as `::%eth0` for IPv6. If undefined, the system chooses.
+   */
   readonly multicastIf: string | undefined;
   readonly multicastTtl: number;
   /** Whether programs on this host receive our packets. */

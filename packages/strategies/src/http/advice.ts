@@ -1,8 +1,8 @@
 // What to tell the user when an HTTP request to a discovery service fails.
 
 /**
- * Returns advice if `reason` is a rate limit error from AWS or Google. These providers report rate limits with status 400,
- * 403 or 503 as well as 429.
+ * Returns advice if `reason` is a rate limit error from AWS or Google. These providers report rate limits
+ * with status 400, 403 or 503 as well as 429.
  */
 export function throttlingAdvice(reason: string): string | undefined {
   const isThrottled = /Throttl|RequestLimitExceeded|RateLimitExceeded|RATE_LIMIT_EXCEEDED|TooManyRequests/i;

@@ -1,6 +1,9 @@
 import { strategiesError } from "../errors.ts";
 
-/** The maximum number of pages in one poll. The limit also protects against pages that link to each other in a loop. */
+/**
+ * The maximum number of pages in one poll. The limit also protects against pages that link to each other in a
+ * loop.
+ */
 const MAX_PAGES = 100;
 
 /**
@@ -21,7 +24,10 @@ export async function eachPage(
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
-/** Resolves a link to the next page. @throws IsthmusError `HTTP_BODY_INVALID` if it points to another server */
+/**
+ * Resolves a link to the next page.
+ * @throws IsthmusError `HTTP_BODY_INVALID` if it points to another server
+ */
 export function nextPage(url: string, link: string | undefined): string | undefined {
   if (link === undefined) return undefined;
   const { origin } = new URL(url);

@@ -19,7 +19,8 @@ export const TLS_OPTIONS = {
 };
 
 /**
- * Reads the certificate and key files. Call this for every request, so that renewed certificates are picked up.
+ * Reads the certificate and key files. Call this for every request, so that renewed certificates are picked
+ * up.
  * @throws IsthmusError `DISCOVERY_FAILED`
  */
 export async function readTls(

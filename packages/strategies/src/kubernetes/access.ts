@@ -52,16 +52,16 @@ export interface Writing {
 export const SERVICE_ACCOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /**
- * The size limit for one list response. A page of 500 pods is about 5 MB, but a list from the API server's cache is not
- * paged and can be much larger.
+ * The size limit for one list response. A page of 500 pods is about 5 MB, but a list from the API server's
+ * cache is not paged and can be much larger.
  */
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
 /** The size limit for one watch event. etcd stores objects of up to 1.5 MB, and they are larger as JSON. */
 const MAX_EVENT_BYTES = 4 * 1024 * 1024;
 
 /**
- * Sends authenticated requests to a Kubernetes API. The credential files are read for every request, because Kubernetes
- * rotates them.
+ * Sends authenticated requests to a Kubernetes API. The credential files are read for every request, because
+ * Kubernetes rotates them.
  */
 export class ApiAccess {
   readonly #options: AccessOptions;
@@ -70,7 +70,10 @@ export class ApiAccess {
     this.#options = options;
   }
 
-  /** Returns the configured namespace, or else our own pod's namespace. @throws IsthmusError `DISCOVERY_FAILED` */
+  /**
+   * Returns the configured namespace, or else our own pod's namespace.
+   * @throws IsthmusError `DISCOVERY_FAILED`
+   */
   async namespace(): Promise<string> {
     const { namespace, serviceAccountPath } = this.#options;
     if (namespace !== undefined) return namespace;
@@ -83,9 +86,10 @@ export class ApiAccess {
   }
 
   /**
-   * Fetches the JSON at a path. If `writing` is given, the request creates or replaces the object and returns the new
-   * version.
-   * @throws IsthmusError the same errors as `httpJson`, and `DISCOVERY_FAILED` for missing or unreadable files
+   * Fetches the JSON at a path. If `writing` is given, the request creates or replaces the object and returns
+   * the new version.
+   * @throws IsthmusError the same errors as `httpJson`, and `DISCOVERY_FAILED` for missing or unreadable
+   * files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
     const { timeoutMs, abortsAfterMs } = this.#options;
@@ -100,7 +104,8 @@ export class ApiAccess {
   /**
    * Streams the response at a path, and calls `onLine` for each line.
    * @param options.silenceMs the idle timeout, in milliseconds
-   * @throws IsthmusError the same errors as `httpLines` and {@link ApiAccess.json}. Errors from `onLine` are passed on.
+   * @throws IsthmusError the same errors as `httpLines` and {@link ApiAccess.json}. Errors from `onLine` are
+   * passed on.
    */
   lines(
     path: string,
@@ -128,7 +133,8 @@ export class ApiAccess {
     const { url: base, serviceAccountPath, caFile, certFile, keyFile, insecureSkipTlsVerify } = this.#options;
     const url = new URL(path, base);
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    // Never send the token over plain HTTP. Plain HTTP is only useful with `kubectl proxy`, which adds its own credentials.
+    // Never send the token over plain HTTP. Plain HTTP is only useful with `kubectl proxy`, which adds its
+    // own credentials.
     if (url.protocol === "http:") return { url };
     const [token, ca, cert, key] = await Promise.all([
       this.#token(),
@@ -189,9 +195,9 @@ export interface ApiPlace {
 const SERVICE = "kubernetes.default.svc";
 
 /**
- * The API's URL, without a path. The cluster domain is appended to a host name unless the name already ends with that domain
- * or with a dot. Without `master`, the URL comes from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. If those
- * variables are not set, the `kubernetes` service is used.
+ * The API's URL, without a path. The cluster domain is appended to a host name unless the name already ends
+ * with that domain or with a dot. Without `master`, the URL comes from `KUBERNETES_SERVICE_HOST` and
+ * `KUBERNETES_SERVICE_PORT`. If those variables are not set, the `kubernetes` service is used.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function apiUrl({ master, domain }: ApiPlace, env: Readonly<Record<string, string | undefined>>): URL {
@@ -226,8 +232,8 @@ function parse(text: string, given = text): URL {
 }
 
 /**
- * A client for a Kubernetes API. An `http:` URL is meant for use with `kubectl proxy`, so the client sends no token to
- * such a URL.
+ * A client for a Kubernetes API. An `http:` URL is meant for use with `kubectl proxy`, so the client sends no
+ * token to such a URL.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function kubernetesApi(options: KubernetesApiOptions = {}): ApiAccess {

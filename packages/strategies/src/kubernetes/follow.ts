@@ -19,7 +19,10 @@ export interface FollowOptions {
   /** Whether lists may come from the cache of the API server. */
   readonly cached: boolean;
   readonly watch: boolean;
-  /** The polling interval when not watching, in milliseconds. It is also the first retry delay after a failure. */
+  /**
+   * The polling interval when not watching, in milliseconds. It is also the first retry delay after a
+   * failure.
+   */
   readonly intervalMs: number;
   /** How often to fetch the full list again while watching, in milliseconds. */
   readonly resyncMs: number;
@@ -31,7 +34,10 @@ export interface FollowOptions {
   readonly random?: () => number;
 }
 
-/** Changes within this many milliseconds are reported together, because a rollout causes many changes in a short time. */
+/**
+ * Changes within this many milliseconds are reported together, because a rollout causes many changes in a
+ * short time.
+ */
 const BATCH_MS = 100;
 /** The backoff after a watch fails. */
 const WATCH_BACKOFF: BackoffOptions = { firstMs: 1000, maxMs: 30_000 };
@@ -42,9 +48,9 @@ const FORBIDDEN_RETRY_MS = 300_000;
 const MAX_BACKOFF_MS = 30_000;
 
 /**
- * Tracks the selected objects by listing them and then watching for changes. The objects are listed again when the watch
- * cannot continue, and also periodically in case an event was missed. If the service account may not watch, the class polls
- * instead.
+ * Tracks the selected objects by listing them and then watching for changes. The objects are listed again
+ * when the watch cannot continue, and also periodically in case an event was missed. If the service account
+ * may not watch, the class polls instead.
  */
 export class Follower {
   readonly #context: StrategyContext;
@@ -104,7 +110,10 @@ export class Follower {
     }
   }
 
-  /** Waits after a failure. A refresh ends our own backoff early, but we always wait out the API's `Retry-After`. */
+  /**
+   * Waits after a failure. A refresh ends our own backoff early, but we always wait out the API's
+   * `Retry-After`.
+   */
   async #pause(ms: number, error: unknown, phase: AbortSignal): Promise<void> {
     const { clock } = this.#context;
     const askedMs = retryAfterMs(error);
@@ -126,8 +135,9 @@ export class Follower {
   }
 
   /**
-   * Retries a failed list request with Endpoints instead of EndpointSlices, or the reverse. Older Roles and API servers
-   * allow only Endpoints. The fallback works in both directions, because the Role can change while we are running.
+   * Retries a failed list request with Endpoints instead of EndpointSlices, or the reverse. Older Roles and
+   * API servers allow only Endpoints. The fallback works in both directions, because the Role can change
+   * while we are running.
    */
   async #listOther(selection: Selection, error: unknown, signal: AbortSignal): Promise<Listed> {
     const { api, cached, lookup: given } = this.#options;
@@ -154,7 +164,10 @@ export class Follower {
     this.#warnedEmpty = isEmpty;
   }
 
-  /** Watches for changes, or waits for the polling interval. Resolves when it is time to list the objects again. */
+  /**
+   * Watches for changes, or waits for the polling interval. Resolves when it is time to list the objects
+   * again.
+   */
   async #follow(selection: Selection, from: string | undefined, phase: AbortSignal): Promise<void> {
     const { resyncMs, intervalMs } = this.#options;
     // Add jitter, so that clients that started together do not all list at the same time.

@@ -4,8 +4,8 @@ import type { PodAddress } from "./lookup.ts";
 type Addresses = readonly PodAddress[];
 
 /**
- * Tracks the pod addresses in a set of API objects. Changes are queued, and `settle` reads only the latest version of each
- * object.
+ * Tracks the pod addresses in a set of API objects. Changes are queued, and `settle` reads only the latest
+ * version of each object.
  */
 export class Inventory {
   readonly #read: (object: JsonObject) => Addresses;
@@ -24,8 +24,8 @@ export class Inventory {
   }
 
   /**
-   * Records that an object was added or changed. `isGone` means that the object was deleted or no longer matches the
-   * selector.
+   * Records that an object was added or changed. `isGone` means that the object was deleted or no longer
+   * matches the selector.
    */
   change(object: JsonObject, isGone = false): void {
     const { name, namespace } = asObject(object["metadata"]);

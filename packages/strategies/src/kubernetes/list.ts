@@ -39,8 +39,8 @@ export interface Listed {
  * Lists the selected objects, page by page.
  * @param options `cached` allows an older list from the API server's cache (`resourceVersion=0`)
  * @param read returns the addresses of one object
- * @throws IsthmusError the same errors as {@link ApiAccess.json}, and `DISCOVERY_FAILED` if the request is forbidden (with
- * `context.status`) or the response is not a list
+ * @throws IsthmusError the same errors as {@link ApiAccess.json}, and `DISCOVERY_FAILED` if the request is
+ * forbidden (with `context.status`) or the response is not a list
  */
 export async function list(
   api: Pick<ApiAccess, "json">,
@@ -70,7 +70,8 @@ async function pages(
   signal: AbortSignal,
   inventory: Inventory,
 ): Promise<Listed> {
-  // Omit resourceVersion for later pages. They inherit it from the first page, and the API rejects it as a parameter.
+  // Omit resourceVersion for later pages. They inherit it from the first page, and the API rejects it as a
+  // parameter.
   const { resourceVersion: _, ...always } = first;
   const path = pathOf(selection);
   let query = first;

@@ -1,4 +1,5 @@
-// Extracts pod addresses from Pods, Endpoints and EndpointSlices, and turns them into the host part of node names.
+// Extracts pod addresses from Pods, Endpoints and EndpointSlices, and turns them into the host part of node
+// names.
 
 import { isIP } from "node:net";
 import { asObject, asObjects, asText, type JsonObject } from "../json.ts";
@@ -10,8 +11,8 @@ export const LOOKUPS = ["endpoints", "pods", "endpoint_slices"] as const;
 export type Lookup = (typeof LOOKUPS)[number];
 
 /**
- * The values of the `condition` option, which selects the pods to use. The table shows what each value means for each kind
- * of object.
+ * The values of the `condition` option, which selects the pods to use. The table shows what each value means
+ * for each kind of object.
  *
  * | | pods | endpoints | endpoint_slices |
  * |---|---|---|---|
@@ -39,7 +40,9 @@ export interface PodAddress {
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
-/** Returns `value` if it is a DNS label (RFC 1123), as the names of namespaces, services and hosts must be. */
+/**
+ * Returns `value` if it is a DNS label (RFC 1123), as the names of namespaces, services and hosts must be.
+ */
 export function asLabel(value: unknown): string | undefined {
   return typeof value === "string" && LABEL.test(value) ? value : undefined;
 }
@@ -59,9 +62,9 @@ export function addressesOf(
 }
 
 /**
- * Keeps one address per pod, because a node has only one name. A pod appears several times if it has both an IPv4 and
- * an IPv6 address, or if several services select it. Entries from a StatefulSet's headless service have a host name,
- * and are preferred.
+ * Keeps one address per pod, because a node has only one name. A pod appears several times if it has both an
+ * IPv4 and an IPv6 address, or if several services select it. Entries from a StatefulSet's headless service
+ * have a host name, and are preferred.
  * @param family the preferred address family
  * @param needsName whether node names use the host name. If not, only the family matters
  */
@@ -85,10 +88,10 @@ export function onePerPod(
 }
 
 /**
- * Guesses whether the node names of dual-stack pods use IPv4 or IPv6. Names are usually built from `status.podIP`, which is
- * in the cluster's primary family, but EndpointSlices do not say which family is primary. So we use the family of the
- * address in our own node name. If our name has no pod address, we use the family of the `kubernetes` service's address,
- * which is always the primary family.
+ * Guesses whether the node names of dual-stack pods use IPv4 or IPv6. Names are usually built from
+ * `status.podIP`, which is in the cluster's primary family, but EndpointSlices do not say which family is
+ * primary. So we use the family of the address in our own node name. If our name has no pod address, we use
+ * the family of the `kubernetes` service's address, which is always the primary family.
  */
 export function likelyFamily(ownHost: string, apiHost = ""): 4 | 6 {
   const isPodAddress = isIP(ownHost) !== 0 && !/^(127\.|::1$)/.test(ownHost);
@@ -145,7 +148,8 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
     if (!endpointMatches(asObject(endpoint["conditions"]), condition)) return [];
     const target = asObject(endpoint["targetRef"]);
     const { addresses } = endpoint;
-    // Use only the first address. The API treats an endpoint's addresses as interchangeable, and a node has only one name.
+    // Use only the first address. The API treats an endpoint's addresses as interchangeable, and a node has
+    // only one name.
     return address(
       Array.isArray(addresses) ? addresses[0] : undefined,
       target["namespace"] ?? metadata["namespace"],
@@ -159,7 +163,8 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
 }
 
 /**
- * If a condition is missing, `ready` and `serving` default to true and `terminating` to false (discovery.k8s.io/v1).
+ * If a condition is missing, `ready` and `serving` default to true and `terminating` to false
+ * (discovery.k8s.io/v1).
  */
 function endpointMatches(conditions: JsonObject, condition: Condition): boolean {
   const { ready, serving = ready, terminating } = conditions;
@@ -181,7 +186,8 @@ function address(
 }
 
 /**
- * The forms that a node name's host can take: the IP address, the pod's DNS name, or its host name within a service.
+ * The forms that a node name's host can take: the IP address, the pod's DNS name, or its host name within a
+ * service.
  */
 export const MODES = ["ip", "dns", "hostname"] as const;
 
@@ -196,7 +202,8 @@ export interface Naming {
 
 /**
  * Returns the host part of a pod's node name. Depending on the mode, it looks like `10.0.0.5`,
- * `10-0-0-5.shop.pod.cluster.local` or `web-0.web.shop.svc.cluster.local` (Kubernetes DNS specification, 2.3 and 2.5).
+ * `10-0-0-5.shop.pod.cluster.local` or `web-0.web.shop.svc.cluster.local` (Kubernetes DNS specification, 2.3
+ * and 2.5).
  * @returns undefined if the mode is `hostname` and the pod has no host name or no service
  */
 export function hostOf({ ip, namespace, hostname, service }: PodAddress, naming: Naming): string | undefined {

@@ -19,14 +19,17 @@ export interface WatchEnd {
   readonly error?: unknown;
 }
 
-/** We ask the API to end each watch after this many seconds. If a watch stays silent for longer, its connection is dead. */
+/**
+ * We ask the API to end each watch after this many seconds. If a watch stays silent for longer, its
+ * connection is dead.
+ */
 const WATCH_SECONDS = 120;
 /** The extra time that a slow API server gets to end the watch. */
 const GRACE_MS = 15_000;
 
 /**
- * Watches the selected objects, starting at the resourceVersion `from`. Errors are returned in the result. The promise
- * rejects only if `signal` is aborted.
+ * Watches the selected objects, starting at the resourceVersion `from`. Errors are returned in the result.
+ * The promise rejects only if `signal` is aborted.
  * @param onChange see {@link Inventory.change}
  */
 export async function watch(

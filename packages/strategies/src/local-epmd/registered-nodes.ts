@@ -5,7 +5,8 @@ import { matchesAny, type NamePattern, namePatterns } from "../node-names.ts";
 import { about, port } from "../schemas.ts";
 
 /**
- * Returns the nodes that an epmd lists, as `name@host`. Names that are invalid or match none of `patterns` are skipped.
+ * Returns the nodes that an epmd lists, as `name@host`. Names that are invalid or match none of `patterns`
+ * are skipped.
  * @throws IsthmusError the same errors as `listNames`
  */
 export async function registeredNodes(

@@ -1,4 +1,5 @@
-// Connects to a Nomad agent. Options that are not set default to the environment variables that Nomad's own CLI uses.
+// Connects to a Nomad agent. Options that are not set default to the environment variables that Nomad's own
+// CLI uses.
 
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -32,7 +33,10 @@ type Get = (path: string, filter: string | undefined, signal: AbortSignal) => Pr
 
 const variable = (name: string): string | undefined => process.env[`NOMAD_${name}`] || undefined;
 
-/** Returns a function that sends GET requests to Nomad's API. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
+/**
+ * Returns a function that sends GET requests to Nomad's API.
+ * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
+ */
 export function nomadApi(options: Options): Get {
   const { namespace = variable("NAMESPACE"), region = variable("REGION") } = options;
   const address = options.baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
@@ -52,8 +56,8 @@ export function nomadApi(options: Options): Get {
 
 /**
  * Builds the authentication headers.
- * @param login `user:password` for a proxy in front of Nomad. If given, the login is sent in the `authorization` header, and
- * the token is sent in `x-nomad-token` instead.
+ * @param login `user:password` for a proxy in front of Nomad. If given, the login is sent in the
+ * `authorization` header, and the token is sent in `x-nomad-token` instead.
  */
 function credentials(token: string | undefined, login: string | undefined): Record<string, string> {
   if (login === undefined) return token ? { authorization: `Bearer ${token}` } : {};

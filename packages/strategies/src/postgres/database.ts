@@ -1,9 +1,14 @@
 import { strategiesError } from "../errors.ts";
 import { readTextFileSync } from "../text-file.ts";
 
-/** Where a PostgreSQL server is, and how to log in. Missing values come from `PGHOST` and similar variables. */
+/**
+ * Where a PostgreSQL server is, and how to log in. Missing values come from `PGHOST` and similar variables.
+ */
 export interface DatabaseOptions {
-  /** A URL such as `postgres://user:password@host:port/database`, or any other connection string that `pg` accepts. */
+  /**
+   * A URL such as `postgres://user:password@host:port/database`, or any other connection string that `pg`
+   * accepts.
+   */
   readonly url?: string | undefined;
   readonly host?: string | undefined;
   readonly port?: number | undefined;
@@ -17,8 +22,8 @@ export interface DatabaseOptions {
 type Part = "host" | "port" | "user" | "password" | "database";
 
 /**
- * Builds the configuration for the npm package `pg`. If `pg` is given a URL, it ignores the other settings, even for
- * parts that the URL omits. This function therefore copies those settings into the URL.
+ * Builds the configuration for the npm package `pg`. If `pg` is given a URL, it ignores the other settings,
+ * even for parts that the URL omits. This function therefore copies those settings into the URL.
  * @param ignored called for each setting that conflicts with the URL
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
@@ -54,7 +59,8 @@ function parseAddress(text: string): URL {
     );
   if (!/^(postgres(ql)?|socket):/.test(text)) throw invalid();
   if (URL.canParse(text)) return new URL(text);
-  // `URL` rejects a user without a host, as in "postgres://user@/database?host=/run/postgresql", so add a placeholder host.
+  // `URL` rejects a user without a host, as in "postgres://user@/database?host=/run/postgresql", so add a
+  // placeholder host.
   const withHost = text.replace("@/", "@_/");
   if (withHost === text || !URL.canParse(withHost)) throw invalid();
   const address = new URL(withHost);
@@ -107,8 +113,8 @@ function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object
   });
   const tls = { ...Object.fromEntries(files), ...(given === true ? {} : given) };
   if (mode === "no-verify") return { rejectUnauthorized: false, ...tls };
-  // As in libpq, only `sslmode=verify-full` checks the host name. In the other modes, the certificate is verified only if a
-  // CA is given.
+  // As in libpq, only `sslmode=verify-full` checks the host name. In the other modes, the certificate is
+  // verified only if a CA is given.
   if (searchParams.get("uselibpqcompat") !== "true" || mode === null || mode === "verify-full") return tls;
   return "ca" in tls
     ? { checkServerIdentity: () => undefined, ...tls }

@@ -29,7 +29,9 @@ const OPTIONS = {
 /** Selects the Rancher service whose containers run the nodes. */
 export type RancherOptions = OptionsInput<typeof OPTIONS>;
 
-/** Discovers a node in every container of a Rancher 1.x service, like libcluster's `Cluster.Strategy.Rancher`. */
+/**
+ * Discovers a node in every container of a Rancher 1.x service, like libcluster's `Cluster.Strategy.Rancher`.
+ */
 export const rancher = defineStrategy({
   name: "rancher",
   options: OPTIONS,
@@ -55,8 +57,8 @@ export const rancher = defineStrategy({
 });
 
 /**
- * Returns the first address of each container. A container has no address if it is still starting or uses the host's
- * network.
+ * Returns the first address of each container. A container has no address if it is still starting or uses the
+ * host's network.
  */
 function containerHosts(body: unknown, url: string): readonly string[] {
   const { containers } = asObject(body);

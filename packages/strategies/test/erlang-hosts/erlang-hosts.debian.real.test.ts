@@ -36,7 +36,8 @@ function ours(written: string): string {
   }
 }
 
-// Beyond what file:consult/1 checks, we only require that a host is valid in a node name, and we remove duplicates.
+// Beyond what file:consult/1 checks, we only require that a host is valid in a node name, and we remove
+// duplicates.
 const CONSULT = `
   [Folder, Count] = init:get_plain_arguments(),
   Usable = fun(H) -> H =/= [] andalso length(H) =< 250 andalso

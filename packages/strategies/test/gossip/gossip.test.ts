@@ -37,7 +37,10 @@ async function group(
     for (const name of names) await peer.send(encodeHeartbeat(name));
     await expect.poll(run.nodes).toEqual(expect.arrayContaining(names));
   };
-  /** Waits until all earlier packets have arrived. This works because packets within one host keep their order. */
+  /**
+   * Waits until all earlier packets have arrived. This works because packets within one host keep their
+   * order.
+   */
   const delivered = async (): Promise<void> => {
     const before = peer.received.length;
     await peer.send(Buffer.from("the end"));

@@ -4,7 +4,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { type Knot, startKnot } from "../../../../test/support/knot.ts";
 import { type Running, run } from "../dns/context.ts";
 
-// A zone like the one in a cluster's DNS, with a StatefulSet's headless service `shop` in the namespace `orders`.
+// A zone like the one in a cluster's DNS, with a StatefulSet's headless service `shop` in the namespace
+// `orders`.
 let knot: Knot;
 beforeAll(async () => {
   knot = await startKnot({

@@ -33,8 +33,9 @@ const COLLECTIONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * A fake Kubernetes API with the parts that discovery needs, following "API concepts" in the Kubernetes documentation. It has
- * paged lists, label selectors, watches, bookmarks and Status objects. Use {@link ApiServer.intercept} to inject faults.
+ * A fake Kubernetes API with the parts that discovery needs, following "API concepts" in the Kubernetes
+ * documentation. It has paged lists, label selectors, watches, bookmarks and Status objects. Use
+ * {@link ApiServer.intercept} to inject faults.
  */
 export class ApiServer {
   readonly seen: Seen[] = [];

@@ -490,7 +490,8 @@ describe("a watch", () => {
     api.put(shop("10.0.0.1"));
     api.intercept = ({ watch, answer }) => watch && !!answer.writeHead(500).end();
     const run = bench().start(api);
-    // Advance in small steps, so that an attempt does not appear to last long enough to count as a working watch.
+    // Advance in small steps, so that an attempt does not appear to last long enough to count as a working
+    // watch.
     await passing(run.clock, 100, () => api.watches.length === 8);
     expect(api.lists.length).toBeGreaterThan(5);
     expect(run.reports.every(({ ok }) => ok)).toBe(true);

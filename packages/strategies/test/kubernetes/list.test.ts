@@ -76,7 +76,10 @@ describe("the work", () => {
     });
   }
 
-  /** Counts the property reads for listing `addresses` addresses in slices of 100, and then for `events` changes. */
+  /**
+   * Counts the property reads for listing `addresses` addresses in slices of 100, and then for `events`
+   * changes.
+   */
   function looks(addresses: number, events: number): { readonly list: number; readonly changes: number } {
     let total = 0;
     const count = (): void => {

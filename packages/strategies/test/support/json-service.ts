@@ -21,8 +21,8 @@ export class Reply {
 }
 
 /**
- * An HTTP service on loopback or a Unix socket, which runs until the test ends. Strings are sent unchanged, and other values
- * as JSON.
+ * An HTTP service on loopback or a Unix socket, which runs until the test ends. Strings are sent unchanged,
+ * and other values as JSON.
  */
 export async function jsonService(answer: (asked: Asked) => unknown, socket?: string) {
   const requests: Asked[] = [];

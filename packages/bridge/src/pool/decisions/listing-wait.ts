@@ -1,5 +1,6 @@
-// A rollout stops the next bridge as soon as a new one is ready, so by then every caller must be able to choose the
-// new one. This decides how long it waits for that, because a node whose `pg` scope is stuck would never list it.
+// A rollout stops the next bridge as soon as a new one is ready, so by then every caller must be able to
+// choose the new one. This decides how long it waits for that, because a node whose `pg` scope is stuck would
+// never list it.
 
 const WITHOUT_PROGRESS_MS = 10_000;
 const MAX_WAIT_MS = 60_000;

@@ -3,10 +3,16 @@ import type { Clock } from "@isthmus/wire";
 import type { NodeCounts } from "../../traffic/node-counts.ts";
 import type { Traffic } from "../../traffic/traffic.ts";
 
-/** After this time, a function without a caller stops counting. It may never end, and would block its route or node. */
+/**
+ * After this time, a function without a caller stops counting. It may never end, and would block its route or
+ * node.
+ */
 const WITHOUT_CALLER_MS = 60_000;
 
-/** Counts one call or cast against `max_running`, in its node's backlog, and among the functions without a caller. */
+/**
+ * Counts one call or cast against `max_running`, in its node's backlog, and among the functions without a
+ * caller.
+ */
 export class FunctionRun {
   readonly #calls: Traffic;
   readonly #running: NodeCounts | undefined;

@@ -212,8 +212,8 @@ export class LaneBudget {
 
   /**
    * Whether a process still has many messages queued although their receiver has caught up. The bridge queues
-   * faster than it forwards, so that queue would keep growing unless we pause the sender's node. A short queue
-   * empties by itself, and pausing for it would only delay the node's other processes.
+   * faster than it forwards, so that queue would keep growing unless we pause the sender's node. A short
+   * queue empties by itself, and pausing for it would only delay the node's other processes.
    */
   #outrunsBridge(signal: LaneSignal): boolean {
     if (this.#scheduler.isBehind) return false;

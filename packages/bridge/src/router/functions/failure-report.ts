@@ -1,6 +1,6 @@
-// `erpc` catches a function's failure for its caller, and the strict boundary keeps the details from that caller. Nobody
-// would ever see them, so we hand them back to the function's node, where a new process crashes with them. The node's
-// logger and its error tracker then treat the failure like any other crash.
+// `erpc` catches a function's failure for its caller, and the strict boundary keeps the details from that
+// caller. Nobody would ever see them, so we hand them back to the function's node, where a new process
+// crashes with them. The node's logger and its error tracker then treat the failure like any other crash.
 
 import type { Connection } from "@isthmus/core";
 import { type Signal, TermBody } from "@isthmus/core/channel";
@@ -31,7 +31,10 @@ export function reportOf(signal: Signal, reduced: Reduced, mfa: string | undefin
   return [ERROR, reason, mfa === undefined ? stack : withCalledFunction(stack, mfa)];
 }
 
-/** @param user the node's own standard output. With any other group leader, the node might send the report away. */
+/**
+ * @param user the node's own standard output. With any other group leader, the node might send the report
+ * away.
+ */
 export function sendReport(connection: Connection, user: Pid, report: Term[]): void {
   const ref = stateOf(connection).ownMonitors.reference();
   const from = new Pid(ref.node, 0, 0, ref.creation);

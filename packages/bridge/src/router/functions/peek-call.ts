@@ -1,6 +1,6 @@
-// Finds out which function a request would run without copying its arguments, which may be large. The result is used
-// only to choose the node and to name the function in logs. The policy checks the copy that is sent (`readCall` in
-// `forwarded-rpc.ts`), so fooling this reader does not bypass the policy.
+// Finds out which function a request would run without copying its arguments, which may be large. The result
+// is used only to choose the node and to name the function in logs. The policy checks the copy that is sent
+// (`readCall` in `forwarded-rpc.ts`), so fooling this reader does not bypass the policy.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, TermReader } from "@isthmus/etf";
@@ -47,7 +47,9 @@ function spawned({ module, function: name, arity }: Signal): FunctionCall | unde
   return called(isCall ? OPERATION.CALL : OPERATION.CAST);
 }
 
-/** Reads the function from a call or cast to `rex`, whose last element is `{Verb, M, F, Args, GroupLeader}`. */
+/**
+ * Reads the function from a call or cast to `rex`, whose last element is `{Verb, M, F, Args, GroupLeader}`.
+ */
 function ofRex(): FunctionCall | undefined {
   const size = reader.tupleHeader();
   if (size !== 2 && size !== 3) return undefined;

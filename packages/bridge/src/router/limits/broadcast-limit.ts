@@ -3,7 +3,10 @@ import { queueMemory } from "../flow/queue-memory.ts";
 import type { Budget } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
-/** Limits the memory of one cluster's broadcasts that wait for slow sites. Each receiving cluster has its own budget. */
+/**
+ * Limits the memory of one cluster's broadcasts that wait for slow sites. Each receiving cluster has its own
+ * budget.
+ */
 export class BroadcastLimit implements Limit {
   max = 0;
   /** The budgets in which broadcasts are waiting. */

@@ -11,8 +11,8 @@ const CREATED_BY = ["list_to_atom/1", "erlang:make_fun/3"] as const;
 type Used = [atoms: number, functions: number];
 
 /**
- * The cluster that sends the names. The per-node limit is not applied to a cluster at another site, because all of its
- * signals arrive from one node, that site's bridge.
+ * The cluster that sends the names. The per-node limit is not applied to a cluster at another site, because
+ * all of its signals arrive from one node, that site's bridge.
  */
 interface SendingCluster {
   readonly id: string;
@@ -21,9 +21,9 @@ interface SendingCluster {
 }
 
 /**
- * Limits how many new atoms and functions other clusters may send to one node until it restarts. Each sending node has
- * a budget. Each sending cluster has a budget too, because a peer with the cookie could get more budgets by making up
- * node names.
+ * Limits how many new atoms and functions other clusters may send to one node until it restarts. Each sending
+ * node has a budget. Each sending cluster has a budget too, because a peer with the cookie could get more
+ * budgets by making up node names.
  */
 export class NameBudget {
   readonly names = new KnownNames((kind) => this.#charge(kind));
@@ -38,8 +38,8 @@ export class NameBudget {
   }
 
   /**
-   * Counts against the sender's budget an atom that is sent outside a message body, such as a registered name, a module
-   * or a function name.
+   * Counts against the sender's budget an atom that is sent outside a message body, such as a registered
+   * name, a module or a function name.
    * @throws IsthmusError `NAME_LIMIT`
    */
   charge(cluster: SendingCluster, node: Atom, name: Atom): void {

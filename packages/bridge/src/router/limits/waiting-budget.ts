@@ -6,14 +6,14 @@ import type { Budget, QueuedSignal } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
 /**
- * A connection's waiting signals may take up at most `SHARE` times the space that is still free. For example, a
- * connection that is the only sender can fill two thirds of the limit, because one third is then free.
+ * A connection's waiting signals may take up at most `SHARE` times the space that is still free. For example,
+ * a connection that is the only sender can fill two thirds of the limit, because one third is then free.
  */
 const SHARE = 2;
 
 /**
- * Limits the memory used by one cluster's signals in stalled queues, where they mostly wait for a node that is being
- * dialed. No single sender can use up all of `maxWaitingBytes`.
+ * Limits the memory used by one cluster's signals in stalled queues, where they mostly wait for a node that
+ * is being dialed. No single sender can use up all of `maxWaitingBytes`.
  */
 export class WaitingBudget implements Limit, Budget {
   readonly #bySource = new Map<Connection, number>();

@@ -1,6 +1,6 @@
-// Our own node answers a denied request to run a function with `undef`, as a BEAM would. It decodes only small terms,
-// and would answer a large request with `system_limit`, which tells the caller to try again. So it gets such a
-// request without its arguments.
+// Our own node answers a denied request to run a function with `undef`, as a BEAM would. It decodes only
+// small terms, and would answer a large request with `system_limit`, which tells the caller to try again. So
+// it gets such a request without its arguments.
 
 import { SIGNAL, Signal } from "@isthmus/core/channel";
 import { atom, encode, type Term } from "@isthmus/etf";

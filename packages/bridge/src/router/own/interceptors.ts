@@ -7,8 +7,8 @@ import { pidKey } from "@isthmus/etf/raw";
 export type Interceptor = (source: Connection, signal: Signal) => void;
 
 /**
- * Intercepts messages to pids and names on the bridge's own node. `fan_out` groups use this to forward the messages to
- * their members.
+ * Intercepts messages to pids and names on the bridge's own node. `fan_out` groups use this to forward the
+ * messages to their members.
  */
 export class Interceptors {
   readonly #all = new Map<Atom | string, Set<Interceptor>>();

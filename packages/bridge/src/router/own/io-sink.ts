@@ -8,9 +8,9 @@ const EOF = atom("eof");
 const ENOTSUP = tuple(atom("error"), atom("enotsup"));
 
 /**
- * Starts the group leader for called functions whose node has no `user`. This process discards their output and
- * answers reads with `eof`. The caller's own group leader is not safe to use, because an io request can make it run any
- * function.
+ * Starts the group leader for called functions whose node has no `user`. This process discards their output
+ * and answers reads with `eof`. The caller's own group leader is not safe to use, because an io request can
+ * make it run any function.
  */
 export function startIoSink(node: HiddenNode): Process {
   return node.spawn({

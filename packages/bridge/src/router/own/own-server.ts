@@ -4,8 +4,9 @@ import { type Atom, atom, equals, ImproperList, Pid, Reference, type Term, Tuple
 const [GEN_CALL, ALIAS] = [atom("$gen_call"), atom("alias")];
 
 /**
- * Starts a server on the bridge's own node that answers calls and ignores everything else. We cannot use `node.serve`,
- * because any node could then stop the server with a system message, or suspend it and make it keep what it is sent.
+ * Starts a server on the bridge's own node that answers calls and ignores everything else. We cannot use
+ * `node.serve`, because any node could then stop the server with a system message, or suspend it and make it
+ * keep what it is sent.
  * @param answer a promise that it returns must not reject
  */
 export function startOwnServer(

@@ -1,13 +1,18 @@
-/** The minimum number of deletions between two copies of the map. A larger map waits longer, so copying stays cheap. */
+/**
+ * The minimum number of deletions between two copies of the map. A larger map waits longer, so copying stays
+ * cheap.
+ */
 const RENEW_AFTER = 512;
 
 /**
- * A map for entries that come and go all the time, such as the monitors of calls. It avoids two costs of V8's `Map`:
+ * A map for entries that come and go all the time, such as the monitors of calls. It avoids two costs of V8's
+ * `Map`:
  *
- * - A `Map` allocates a new hash table whenever it becomes empty. So the first entry is kept outside the map, which is
- *   all that a connection with one call at a time needs.
- * - Once a hash table has moved to the old generation, all its successors are allocated there too, and each discarded table
- *   keeps its entries alive until the next full collection. So the map is replaced with a fresh copy now and then.
+ * - A `Map` allocates a new hash table whenever it becomes empty. So the first entry is kept outside the map,
+ *   which is all that a connection with one call at a time needs.
+ * - Once a hash table has moved to the old generation, all its successors are allocated there too, and each
+ *   discarded table keeps its entries alive until the next full collection. So the map is replaced with a
+ *   fresh copy now and then.
  */
 export class BusyMap<K extends NonNullable<unknown>, V> {
   #firstKey: K | undefined;
@@ -44,7 +49,10 @@ export class BusyMap<K extends NonNullable<unknown>, V> {
     }
   }
 
-  /** The values in the order in which their keys were added. The result is a copy, so the caller may change the map. */
+  /**
+   * The values in the order in which their keys were added. The result is a copy, so the caller may change
+   * the map.
+   */
   values(): V[] {
     return [...(this.#firstKey === undefined ? [] : [this.#firstValue as V]), ...this.#others.values()];
   }

@@ -5,8 +5,8 @@ import type { Clock } from "@isthmus/wire";
 import type { Envelope } from "../envelope.ts";
 
 /**
- * How long a monitor is remembered. A call's request normally arrives right after its monitor, but large messages or
- * backpressure can delay the request.
+ * How long a monitor is remembered. A call's request normally arrives right after its monitor, but large
+ * messages or backpressure can delay the request.
  */
 const REMEMBER_MS = 60_000;
 const MAX_REMEMBERED = 10_000;
@@ -14,9 +14,9 @@ const MAX_REMEMBERED = 10_000;
 /**
  * One node's recent monitors that have ended with `noproc`.
  *
- * A call is a monitor followed by a request, and the two are routed separately. A reload, or a different choice of node, could let
- * the request through after its caller has been told `noproc`. Callers take `noproc` to mean that the call did not run, so such a
- * request is dropped.
+ * A call is a monitor followed by a request, and the two are routed separately. A reload, or a different
+ * choice of node, could let the request through after its caller has been told `noproc`. Callers take
+ * `noproc` to mean that the call did not run, so such a request is dropped.
  */
 export class MissingProcesses {
   readonly #clock: Clock;

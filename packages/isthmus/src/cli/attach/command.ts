@@ -17,7 +17,10 @@ export function withNode(command: readonly string[], node: string): string[] {
 export class RunningCommand {
   /** Resolves with the exit status, as a shell would report it. */
   readonly status: Promise<number>;
-  /** The processes of the command's nodes. They are not our children if the command is a script that does not use `exec`. */
+  /**
+   * The processes of the command's nodes. They are not our children if the command is a script that does not
+   * use `exec`.
+   */
   readonly nodePids = new Set<number>();
   readonly #child: ChildProcess;
 

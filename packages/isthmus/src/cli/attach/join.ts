@@ -93,7 +93,8 @@ async function startHolder(target: Target, path: string): Promise<Socket | undef
   await Promise.race([once(holder.stdout, "data"), once(holder.stdout, "close"), once(holder, "error")]);
   holder.stdout.destroy();
   const socket = await dial(path);
-  // The holder stops if its input ends while it has no client, and it may not have accepted our connection yet.
+  // The holder stops if its input ends while it has no client, and it may not have accepted our connection
+  // yet.
   if (socket === undefined) holder.stdin.destroy();
   else socket.once("close", () => holder.stdin.destroy());
   return socket;

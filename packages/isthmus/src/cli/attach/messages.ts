@@ -1,6 +1,7 @@
-// Each `isthmus attach` is a client of one background process, the holder, which runs the laptop's bridge. That way, the
-// connection can outlive the command that opened it. They exchange lines of JSON over a Unix socket, and an open socket is what
-// keeps the holder running, so the session ends however the last command ends.
+// Each `isthmus attach` is a client of one background process, the holder, which runs the laptop's bridge.
+// That way, the connection can outlive the command that opened it. They exchange lines of JSON over a Unix
+// socket, and an open socket is what keeps the holder running, so the session ends however the last command
+// ends.
 
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
@@ -9,7 +10,10 @@ import type { IsthmusErrorCode } from "../../errors.ts";
 
 /** The environment variable that makes `isthmus attach` run as the holder. */
 export const HOLDER_VARIABLE = "ISTHMUS_ATTACH_HOLDER";
-/** Tells the holder which `attach` has started a node. It has that process's ID and the cluster's node, separated by a space. */
+/**
+ * Tells the holder which `attach` has started a node. It has that process's ID and the cluster's node,
+ * separated by a space.
+ */
 export const COMMAND_VARIABLE = "ISTHMUS_ATTACH_COMMAND";
 
 /** What to connect to. The holder reads this from its standard input, where other users cannot see it. */

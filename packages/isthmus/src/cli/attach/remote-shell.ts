@@ -1,6 +1,6 @@
-// Recognizes the commands that open a remote shell. Such a command needs a terminal and a node name. It also has no unsaved work,
-// so it can be ended when its connection is lost. This is a guess, on which production's safety does not depend: the laptop's
-// bridge keeps every shell from halting its node.
+// Recognizes the commands that open a remote shell. Such a command needs a terminal and a node name. It also
+// has no unsaved work, so it can be ended when its connection is lost. This is a guess, on which production's
+// safety does not depend: the laptop's bridge keeps every shell from halting its node.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { delimiter, join, parse } from "node:path";
@@ -26,7 +26,10 @@ export function isRemoteShell(command: readonly string[]): boolean {
   );
 }
 
-/** Names a shell that has no node name. It would otherwise take a short name, with which it cannot reach the mirrors. */
+/**
+ * Names a shell that has no node name. It would otherwise take a short name, with which it cannot reach the
+ * mirrors.
+ */
 export function withName(
   command: readonly string[],
   env: NodeJS.ProcessEnv = process.env,
@@ -55,7 +58,9 @@ export async function withFreeName(command: readonly string[], epmdPort: number)
   return command.with(at, `${free}@${host}`);
 }
 
-/** Tells `bin/shop remote` from `grep remote`. A path that cannot be read may be relative to another folder. */
+/**
+ * Tells `bin/shop remote` from `grep remote`. A path that cannot be read may be relative to another folder.
+ */
 function mayBeScript(program: string): boolean {
   if (/[/\\$]/.test(program)) return (startOf(program) ?? "#!") === "#!" || program.endsWith(".bat");
   const folders = (process.env["PATH"] ?? "").split(delimiter);

@@ -34,7 +34,8 @@ export interface ConformOptions extends AccessOptions {
 
 /**
  * `isthmus conform`: tests whether nodes of any implementation speak the protocol as OTP does.
- * @throws IsthmusError `CONFORM_UNREACHABLE`, or an error from reading the cookie, asking epmd or setting up TLS
+ * @throws IsthmusError `CONFORM_UNREACHABLE`, or an error from reading the cookie, asking epmd or setting up
+ * TLS
  */
 export async function conform(nodes: readonly string[], options: ConformOptions): Promise<number> {
   const [only, skip] = [options.only, options.skip].map((words) => words?.flatMap((word) => word.split(",")));

@@ -9,8 +9,8 @@ export interface ConvertOptions extends AccessOptions {
   /** The file to write, which must not exist. @default standard output */
   readonly out?: string;
   /**
-   * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME` alone says
-   * that the variable is not set.
+   * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME`
+   * alone says that the variable is not set.
    */
   readonly env: readonly string[];
   /** A running node to read the configuration from, instead of a file. */

@@ -31,8 +31,8 @@ function namedTopics(): ReadonlyMap<string, string> {
 }
 
 /**
- * Finds a configuration key by its full path, such as `clusters.shop.node`. If no path matches, it finds all keys named
- * `topic`. The result includes nested keys.
+ * Finds a configuration key by its full path, such as `clusters.shop.node`. If no path matches, it finds all
+ * keys named `topic`. The result includes nested keys.
  */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
@@ -50,8 +50,8 @@ function keysOf(topic: string): readonly KeyFact[] {
 }
 
 /**
- * Converts a strategy name to its help topic. For example, `dns_poll` and `Cluster.Strategy.DNSPoll` both become
- * `strategy.dns-poll`.
+ * Converts a strategy name to its help topic. For example, `dns_poll` and `Cluster.Strategy.DNSPoll` both
+ * become `strategy.dns-poll`.
  */
 function strategyPlace(topic: string): string {
   const found = STRATEGY_FACTS.find(

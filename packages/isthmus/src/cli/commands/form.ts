@@ -25,19 +25,22 @@ export interface FormOptions extends LogChoice {
 const DEFAULT_TIMEOUT_SECONDS = 30;
 
 /**
- * `isthmus form`: runs until a signal shuts it down, and resolves with the exit status. The status is 1 if a node stays
- * disconnected with `--once`, if too few nodes connect with `--wait-for`, or if `--dry-run` finds a problem.
- * @throws IsthmusError if the configuration is invalid, or if the local node does not answer during `--dry-run`
+ * `isthmus form`: runs until a signal shuts it down, and resolves with the exit status. The status is 1 if a
+ * node stays disconnected with `--once`, if too few nodes connect with `--wait-for`, or if `--dry-run` finds
+ * a problem.
+ * @throws IsthmusError if the configuration is invalid, or if the local node does not answer during
+ * `--dry-run`
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
   const runsOnce = options.dryRun || options.once || options.waitFor !== undefined;
-  // A release runs env.sh for every command, not only for `start`. Without this check, each `bin/shop rpc` would leave
-  // another `isthmus form` process running.
+  // A release runs env.sh for every command, not only for `start`. Without this check, each `bin/shop rpc`
+  // would leave another `isthmus form` process running.
   if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
   if (runsOnce) logWarnings(warnings(options), config);
   const { as } = config.node;
-  // Add our OS pid to the node name, because a long-running `isthmus form` may already be using the plain name.
+  // Add our OS pid to the node name, because a long-running `isthmus form` may already be using the plain
+  // name.
   const beside = { ...config, node: { ...config.node, as: as.replace("@", `-${process.pid}@`) } };
   const timeoutMs = (options.timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000;
   const endSharing = shareLookups();
@@ -54,7 +57,10 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   }
 }
 
-/** Creates a logger that writes to standard error. Its warnings explain why a node was not found or not connected. */
+/**
+ * Creates a logger that writes to standard error. Its warnings explain why a node was not found or not
+ * connected.
+ */
 function warnings({ logLevel: level = "warn", logFormat: format = "pretty" }: FormOptions): Logger {
   return createLogger({ level, format, stream: process.stderr });
 }
@@ -94,8 +100,8 @@ async function run(
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
-    // If the `isthmus form` process from the release's previous start is still running, leave the work to that process
-    // and exit.
+    // If the `isthmus form` process from the release's previous start is still running, leave the work to
+    // that process and exit.
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);

@@ -1,5 +1,5 @@
-// A "need" is a process or function that must exist for a route, rule or PubSub to work. This file lists the needs of a
-// configuration for `isthmus check --connect`, and looks for each of them on a node.
+// A "need" is a process or function that must exist for a route, rule or PubSub to work. This file lists the
+// needs of a configuration for `isthmus check --connect`, and looks for each of them on a node.
 import {
   type AnyRouteOptions,
   type GroupOptions,
@@ -30,7 +30,10 @@ export interface NodeView {
   exportsOf(module: string): Promise<readonly { name: string; arity: number }[] | undefined>;
 }
 
-/** The result of looking for a process or function: the node that has it, or an optional hint if it is missing. */
+/**
+ * The result of looking for a process or function: the node that has it, or an optional hint if it is
+ * missing.
+ */
 export type Finding = { readonly on: string } | { readonly hint: string | undefined };
 
 export interface Need {
@@ -40,8 +43,8 @@ export interface Need {
   readonly nodes: readonly Pattern[] | undefined;
   readonly kind: "process" | "function";
   /**
-   * Whether every node must have the item. This is true for functions, because the bridge picks a node without checking
-   * that the function exists there.
+   * Whether every node must have the item. This is true for functions, because the bridge picks a node
+   * without checking that the function exists there.
    */
   readonly onEveryNode: boolean;
   find(view: NodeView): Promise<Finding>;
@@ -76,8 +79,8 @@ function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean, reportsReady
 }
 
 /**
- * Lists the functions that an allow rule requires. Deny rules are skipped, because they may name functions that do not
- * exist.
+ * Lists the functions that an allow rule requires. Deny rules are skipped, because they may name functions
+ * that do not exist.
  */
 function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string[]): Need[] {
   if (rule.action !== "allow") return [];
@@ -86,8 +89,8 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
     clusters: rule.to ?? allClusters,
     nodes: (rule.nodes ?? rule.toNodes)?.map(pattern),
     kind: "function",
-    // A rule without `nodes` applies to calls through a mirror. The caller then chooses the node, so it is enough that
-    // one node has the function.
+    // A rule without `nodes` applies to calls through a mirror. The caller then chooses the node, so it is
+    // enough that one node has the function.
     onEveryNode: rule.nodes !== undefined,
     find: exported(text),
   }));

@@ -9,22 +9,24 @@ import type { BridgeConfig } from "../../config/config.ts";
 export interface Line {
   readonly text: string;
   readonly failed?: boolean;
-  /** Set if the check has seen this work. A line may also be a warning, or say that something was not tried. */
+  /**
+   * Set if the check has seen this work. A line may also be a warning, or say that something was not tried.
+   */
   readonly isVerified?: boolean;
   /** An error code that `isthmus explain` knows. */
   readonly code?: string;
 }
 
 /**
- * The check asks the other site for a trunk link that cannot exist, because a handshake for a real link would replace
- * the running bridge's session. (Real link names contain a space.) A site answers "unknown link" only after it has
- * accepted our credentials, so that answer proves that the address, TLS and secret are correct.
+ * The check asks the other site for a trunk link that cannot exist, because a handshake for a real link would
+ * replace the running bridge's session. (Real link names contain a space.) A site answers "unknown link" only
+ * after it has accepted our credentials, so that answer proves that the address, TLS and secret are correct.
  */
 const UNKNOWN_LINK = "check";
 const HARMLESS: ReadonlyMap<string, string> = new Map([
   ["TRUNK_LINK_UNKNOWN", "connected, and the site accepts this bridge's credentials"],
-  // NATS subjects contain the link's name. The NATS user may be allowed to use only the subjects of real links, so a
-  // denial for our made-up link is not a failure.
+  // NATS subjects contain the link's name. The NATS user may be allowed to use only the subjects of real
+  // links, so a denial for our made-up link is not a failure.
   [
     "TRUNK_DENIED",
     "not tried: the NATS login works, but the NATS user may not use the subjects that this check needs",
@@ -90,7 +92,8 @@ export async function tryLease({ availability }: BridgeConfig): Promise<Line[]> 
   } catch (error) {
     if (isIsthmusError(error))
       return [{ text: `${title}: ${error.message} (${error.code})`, failed: true, code: error.code }];
-    // Errors from the `pg` package have an empty message when several addresses failed, so fall back to the code.
+    // Errors from the `pg` package have an empty message when several addresses failed, so fall back to the
+    // code.
     const { message, code } = error as NodeJS.ErrnoException;
     return [{ text: `${title}: ${message || code}`, failed: true }];
   }

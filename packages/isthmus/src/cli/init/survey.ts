@@ -25,8 +25,8 @@ export interface FoundProcess {
 /** The callback module of a `pg` scope is `pg` up to OTP 28, and `data_publisher` from OTP 29. */
 export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
 /**
- * The callback module of Phoenix.PubSub's worker processes. They are named `MyApp.PubSub.Adapter`, and with a larger
- * `pool_size` also `MyApp.PubSub.Adapter_2` and so on.
+ * The callback module of Phoenix.PubSub's worker processes. They are named `MyApp.PubSub.Adapter`, and with a
+ * larger `pool_size` also `MyApp.PubSub.Adapter_2` and so on.
  */
 export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
 
@@ -39,12 +39,13 @@ const MAX_NAMES = 500;
 const PEER_TIMEOUT_MS = 4000;
 
 /**
- * Processes that `isthmus init` never proposes as routes. A call to a supervisor can run any function, and a Repo
- * exposes the whole database.
+ * Processes that `isthmus init` never proposes as routes. A call to a supervisor can run any function, and a
+ * Repo exposes the whole database.
  */
 const UNSAFE = /^supervisor(_bridge)?$|Supervisor$|\.Repo$|^Elixir\.Phoenix\.PubSub$/;
 /**
- * The applications of OTP, Elixir and common libraries. No routes are proposed for their processes, which are internal.
+ * The applications of OTP, Elixir and common libraries. No routes are proposed for their processes, which are
+ * internal.
  */
 const INFRASTRUCTURE = new RegExp(
   `^(${[
@@ -64,8 +65,8 @@ export async function survey(cluster: FoundCluster, node: string, call: CallNode
   // Replicas have the same processes, so each name is examined only on the first node that has it.
   const examined = new Map<string, Promise<string | undefined>>();
   const ask = async (one: string): Promise<{ name: string; runs: string | undefined }[]> => {
-    // Relay calls through the node that the user named. We do not connect to the other nodes, because their host names
-    // come from a remote node and are untrusted.
+    // Relay calls through the node that the user named. We do not connect to the other nodes, because their
+    // host names come from a remote node and are untrusted.
     const there: CallNode =
       one === node
         ? call
@@ -105,8 +106,8 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
   const runs = started instanceof Tuple ? String(started.elements[0]) : "proc_lib";
   if (UNSAFE.test(name) || UNSAFE.test(runs)) return undefined;
   if (runs === PUBSUB_WORKER || PG_SCOPES.includes(runs)) return runs;
-  // Skip the process if it belongs to OTP or a common library. Check both the application that started the process and
-  // the application that contains its callback module.
+  // Skip the process if it belongs to OTP or a common library. Check both the application that started the
+  // process and the application that contains its callback module.
   for (const of of runs === "proc_lib" ? [pid] : [pid, atom(runs)]) {
     const application = await call("application", "get_application", [of]);
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))

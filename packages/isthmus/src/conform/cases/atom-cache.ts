@@ -6,7 +6,10 @@ import { PLAIN_FLAGS, type Trial } from "../trial.ts";
 
 const WITH_CACHE = { flags: PLAIN_FLAGS | FLAG.DIST_HDR_ATOM_CACHE };
 
-/** An atom cache slot and the text to store in it. An entry without text refers to the atom already in the slot. */
+/**
+ * An atom cache slot and the text to store in it. An entry without text refers to the atom already in the
+ * slot.
+ */
 type Entry = readonly [slot: number, text?: string | Buffer];
 
 /** Encodes the atom cache section of a distribution header, starting with the number of atoms. */
@@ -37,7 +40,9 @@ async function connect(trial: Trial): Promise<Peer> {
   return peer;
 }
 
-/** Sends the echo process a list of references to the header's atoms, and checks that the reply is `expected`. */
+/**
+ * Sends the echo process a list of references to the header's atoms, and checks that the reply is `expected`.
+ */
 async function expectAtoms(
   trial: Trial,
   peer: Peer,

@@ -1,5 +1,5 @@
-// Cases for the control messages. Case 7.N tests the control message with operation code N. Cases 7.50 and above test
-// general rules for signals.
+// Cases for the control messages. Case 7.N tests the control message with operation code N. Cases 7.50 and
+// above test general rules for signals.
 import type { Term } from "@isthmus/etf";
 import { ALWAYS, type Case, define, type Section } from "../case.ts";
 import { CONTROLS, type ControlName } from "../controls.ts";
@@ -43,9 +43,9 @@ async function aliasOf(trial: Trial, peer: Peer): Promise<Buffer> {
 }
 
 /**
- * Checks that our first process no longer has a link to `worker`, or a monitor on it. We link to or monitor the worker
- * from a second process, and then stop the worker. The second process must get the exit or `'DOWN'` signal, and the
- * first process must not.
+ * Checks that our first process no longer has a link to `worker`, or a monitor on it. We link to or monitor
+ * the worker from a second process, and then stop the worker. The second process must get the exit or
+ * `'DOWN'` signal, and the first process must not.
  */
 async function onlySecondIsSignalled(
   trial: Trial,
@@ -81,8 +81,8 @@ const down: Ask = async (trial, peer, name) => {
 };
 
 /**
- * Asks the node to spawn a monitored process that calls `erlang:node/0`. The process exits at once, even if the node
- * lacks that function.
+ * Asks the node to spawn a monitored process that calls `erlang:node/0`. The process exits at once, even if
+ * the node lacks that function.
  */
 const spawnRequest: Ask = async (_trial, peer, name) => {
   const ref = peer.newRef();

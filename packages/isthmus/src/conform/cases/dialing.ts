@@ -68,8 +68,8 @@ export const DIALING: Section = {
       async (trial) => {
         const local = beside(trial, "greater");
         const accept = await trial.dialed(local);
-        // A node may first answer "false", and then connect under another name to find out whether its own name is
-        // already in use.
+        // A node may first answer "false", and then connect under another name to find out whether its own
+        // name is already in use.
         for (let n = 0; n < 3; n++) {
           const wire = await accept().catch((error: unknown) => {
             throw n === 0 ? error : new Deviation('The node answered "false", and did not connect again.');
@@ -121,9 +121,9 @@ export const DIALING: Section = {
 };
 
 /**
- * Creates an identity whose node name sorts before or after the tested node's name. For the node `shop@host`, our name
- * starts with `shop-` or `shop_`, because "-" sorts before "@" and "_" sorts after it. The prefix also keeps runs
- * against different nodes from clashing in epmd.
+ * Creates an identity whose node name sorts before or after the tested node's name. For the node `shop@host`,
+ * our name starts with `shop-` or `shop_`, because "-" sorts before "@" and "_" sorts after it. The prefix
+ * also keeps runs against different nodes from clashing in epmd.
  */
 function beside(trial: Trial, order: "less" | "greater"): Local {
   const own = trial.subject.node.split("@")[0];

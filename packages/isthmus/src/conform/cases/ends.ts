@@ -58,7 +58,10 @@ export const TICKS: Section = {
   ],
 };
 
-/** Checks that a worker gets `noconnection` when the connection ends, after `relate` has set up a link or monitor. */
+/**
+ * Checks that a worker gets `noconnection` when the connection ends, after `relate` has set up a link or
+ * monitor.
+ */
 async function losesConnection(
   trial: Trial,
   relate: (peer: Peer, worker: Buffer) => unknown,

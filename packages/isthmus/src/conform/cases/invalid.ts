@@ -23,7 +23,10 @@ function closes(
   );
 }
 
-/** Builds one variant per control message in `names`. The variant sends the message after `change` has altered its elements. */
+/**
+ * Builds one variant per control message in `names`. The variant sends the message after `change` has altered
+ * its elements.
+ */
 function changed(
   names: readonly ControlName[],
   change: (elements: Part[], name: ControlName) => Part[],
@@ -37,7 +40,10 @@ function changed(
   return Object.fromEntries(names.map((name) => [name, send(name)]));
 }
 
-/** Builds one variant per control message in `names`. The variant sends the message with `field` set to `value`. */
+/**
+ * Builds one variant per control message in `names`. The variant sends the message with `field` set to
+ * `value`.
+ */
 function having(
   names: readonly ControlName[],
   field: Field,

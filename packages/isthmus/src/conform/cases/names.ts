@@ -86,7 +86,10 @@ export const NAMES: Section = {
   ],
 };
 
-/** Returns the echo process's pid with a different creation, as if the pid dated from before a restart of the node. */
+/**
+ * Returns the echo process's pid with a different creation, as if the pid dated from before a restart of the
+ * node.
+ */
 async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
   const { node, id, serial, creation } = termOf(await trial.echoPid(peer)) as Pid;
   return pid(node.text, id, serial, creation === 5 ? 6 : 5);

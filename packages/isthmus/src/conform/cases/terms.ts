@@ -27,7 +27,9 @@ function float(value: number): Buffer {
   return raw(70, bytes);
 }
 
-/** A case in which the echo process must return terms unchanged. The terms are built only when the case runs. */
+/**
+ * A case in which the echo process must return terms unchanged. The terms are built only when the case runs.
+ */
 function returns(
   number: string,
   since: string,
