@@ -41,6 +41,8 @@ const RULES = {
   messages: { ...FAILURES, successes: delivered },
   // Nobody gets an error for a lost broadcast, so even a small share matters.
   broadcasts: { successes: delivered, share: () => 0 },
+  // A `rate` does what the operator has asked for, so it matters only if it refuses half of the traffic.
+  limited: { successes: (traffic) => answered(traffic) + delivered(traffic), share: () => 0.5 },
   listed: { successes: answered, share: () => FREQUENT_SHARE },
   cancelled: { successes: answered, outage: (failures, now) => failures.causesIfRarelyAnswered(now) },
   slowed: { successes: ({ fastCalls }) => fastCalls, share: ({ unusualShare }) => unusualShare },

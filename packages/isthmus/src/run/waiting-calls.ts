@@ -72,7 +72,8 @@ function pilesUp(then: Sample, now: Sample): boolean {
   return now.ended === then.ended && now.inFlight >= then.inFlight + MIN_CALLS;
 }
 
-function isUsuallyFast({ durations }: TrafficStatus, bounds: readonly number[]): boolean {
+/** Abandoned calls are left out, or one hang would hide the next. */
+function isUsuallyFast({ durations, abandoned = 0 }: TrafficStatus, bounds: readonly number[]): boolean {
   const fast = sum(durations.filter((_, at) => (bounds[at] ?? Number.POSITIVE_INFINITY) <= 1000));
-  return fast >= Math.max(MIN_FAST_CALLS, 0.95 * sum(durations));
+  return fast >= Math.max(MIN_FAST_CALLS, 0.95 * (sum(durations) - abandoned));
 }

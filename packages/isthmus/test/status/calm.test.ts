@@ -5,8 +5,6 @@ import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/serv
 import { stateOf } from "../../console/words.js";
 import { changed, FUNCTIONS, type Scene, startScene } from "./scene.ts";
 
-const LONG = { tags: ["long"] };
-
 function calmlyDuring(scene: Scene, seconds: number, each: (at: number) => unknown): Promise<void> {
   return scene.during(seconds, (at) => {
     scene.expectCalm();
@@ -36,7 +34,7 @@ it("a night without calls is ready, and says since when the route has been silen
   expect(scene.screens().status).not.toContain("silent");
 });
 
-describe("no alarm comes from", LONG, () => {
+describe("no alarm comes from", () => {
   it.each([
     ["a function that is always slow", 0],
     ["long polls, half of which are answered at once", 0.5],
@@ -90,7 +88,7 @@ describe("no alarm comes from", LONG, () => {
   });
 });
 
-describe("a problem is not listed as ended", LONG, () => {
+describe("a problem is not listed as ended", () => {
   it("if its calls have merely stopped", async () => {
     await using scene = await startScene();
     await scene.during(2);

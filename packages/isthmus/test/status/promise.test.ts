@@ -8,7 +8,6 @@ import { describe, expect, it } from "vitest";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
 import { changed, FUNCTIONS, PUB_SUB, type Scene, startScene, unreachable } from "./scene.ts";
 
-const LONG = { tags: ["long"] };
 const COUPON = "#{'__struct__' => 'Elixir.Shop.Coupon'}";
 const notFound = () =>
   raise("error", parseTerm("#{'__struct__' => 'Elixir.Api.NotFound', '__exception__' => true}"));
@@ -48,7 +47,7 @@ it("a function that has become slow is a warning with its nodes, and then an end
   expect(scene.screens().status).toMatch(/ended slow: api:f0\/0 \(from [\d:]+ to [\d:]+\)/);
 });
 
-describe("calls", LONG, () => {
+describe("calls", () => {
   it.each([
     ["one node takes 3 s", "warning", (scene) => scene.work.fill(scene.takes(3000), 1, 2), /took 3.0 s/],
     ["all raise", "outage", (scene) => scene.work.fill(raises), /error failed/],
@@ -69,6 +68,30 @@ describe("calls", LONG, () => {
     scene.work.fill(() => work(calls++));
     await scene.during(28, () => scene.call(0, { timeoutMs: 600_000 }));
     scene.expectShown("warning", /api:f0\/0 has become slow, or hangs/, /waiting on billing/);
+  });
+
+  it("show when they hang a second time", async () => {
+    await using scene = await startHealthy();
+    scene.work.fill(hangs);
+    await scene.during(20, () => scene.call(0, { timeoutMs: 15_000 }));
+    scene.work.fill(() => OK);
+    await scene.during(60, () => scene.call(0));
+    scene.expectCalm();
+
+    scene.work.fill(hangs);
+    await scene.during(28, () => scene.call(0, { timeoutMs: 600_000 }));
+    scene.expectShown("warning", /api:f0\/0 has become slow, or hangs/);
+  });
+
+  it("are a warning if a rate refuses half of them, but not if it refuses a few", async () => {
+    await using scene = await startHealthy({ routes: routesOf(1, { rate: { perSecond: 4, burst: 4 } }) });
+    const calls = (count: number) => Promise.all(Array.from({ length: count }, () => scene.call(0)));
+    await scene.during(20, (at) => calls(at % 8 === 0 ? 5 : 1));
+    scene.expectCalm();
+
+    await scene.during(10, () => calls(8));
+    scene.expectShown("warning", /api:f0\/0/, /rate of/);
+    expect(scene.screens().status).toContain("WARNING");
   });
 
   it("show when all that a pattern exports hang, and count as traffic", async () => {
@@ -180,7 +203,7 @@ describe("calls", LONG, () => {
   });
 });
 
-describe("broadcasts", LONG, () => {
+describe("broadcasts", () => {
   it.each([
     ["an unlisted struct", {}, COUPON, /Shop.Coupon/],
     ["max_bytes", { maxBytes: 200 }, `<<"${"x".repeat(300)}">>`, /max_bytes/],
@@ -193,6 +216,12 @@ describe("broadcasts", LONG, () => {
 
     await scene.during(25, () => scene.broadcast());
     scene.expectCalm();
+  });
+
+  it("that exceed their rate are a warning", async () => {
+    await using scene = await startBroadcasting({ ...PUB_SUB, rate: { perSecond: 4, burst: 4 } });
+    await scene.during(10, () => Array.from({ length: 8 }, () => scene.broadcast()));
+    scene.expectShown("warning", /broadcast of Shop.PubSub/, /rate of/);
   });
 
   it("may be lost through pool_size", async () => {
@@ -227,7 +256,7 @@ describe("broadcasts", LONG, () => {
   });
 });
 
-describe("a cluster that cannot be reached", LONG, () => {
+describe("a cluster that cannot be reached", () => {
   const SILENT = changed("shop", ({ connected }) => ({
     connected: connected.map((one) => ({ ...one, silent: true })),
   }));
@@ -317,7 +346,7 @@ describe("a cluster that cannot be reached", LONG, () => {
   });
 });
 
-describe("a condition", LONG, () => {
+describe("a condition", () => {
   const REFUSED = [{ peer: "web@h", address: "10.0.0.7", count: 5 }];
   const TRUNK = { peer: "south", link: "shop billing", state: "suspended" };
   const MIRROR = { from: "shop", node: "billing2@billing", error: "MIRROR_LIMIT" };
