@@ -182,7 +182,7 @@ it("a folder that does not exist is an error at the start", async () => {
   await expect(run(join(folder, "missing", "state"))).rejects.toMatchObject({ code: "STATE_FILE_FAILED" });
 });
 
-it("writes the file after a change, and leaves it alone otherwise", { tags: ["long"] }, async () => {
+it("writes the file after a change, and leaves it alone otherwise", async () => {
   const path = join(folder, "state");
   const clock = new FakeClock();
   const { there, close } = await run(path, undefined, clock);
@@ -203,7 +203,7 @@ it("writes the file after a change, and leaves it alone otherwise", { tags: ["lo
   await close();
 });
 
-it("lets other work run while it saves many entries", { tags: ["long"] }, async () => {
+it("lets other work run while it saves many entries", async () => {
   const path = join(folder, "state");
   const { there, close } = await run(path);
   mention(there, 8000);

@@ -238,7 +238,7 @@ describe("a client", () => {
     ]);
   });
 
-  it("connects for a call when no node is connected, and gives up in time", { tags: ["long"] }, async () => {
+  it("connects for a call when no node is connected, and gives up in time", async () => {
     const node = await startShop("shop1@127.0.0.1");
     const shop = await open([node]);
     const port = node.port as number;

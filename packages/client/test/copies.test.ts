@@ -43,7 +43,7 @@ afterAll(() => {
 
 const source = (value: unknown) => etf.inspectTerm(client.toTerm(value), { syntax: "elixir" });
 
-it("any term of another copy is encoded, compared and printed as our own", { tags: ["long"] }, () => {
+it("any term of another copy is encoded, compared and printed as our own", () => {
   expect(other.etf.Atom).not.toBe(etf.Atom);
   const property = fc.property(terms(), (own) => {
     const foreign = other.etf.decode(etf.encode(own));

@@ -3,7 +3,7 @@ import { startPhoenixPubSub } from "@isthmus/core";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startFake } from "./cluster.ts";
 
-it("calls, subscribes and aborts with jsdom's signals", { tags: ["long"] }, async () => {
+it("calls, subscribes and aborts with jsdom's signals", async () => {
   const { JSDOM } = await import("jsdom");
   const { window } = new JSDOM();
   for (const name of ["AbortController", "AbortSignal", "EventTarget"]) vi.stubGlobal(name, window[name]);

@@ -38,9 +38,7 @@ const { secrets } = fc.letrec((tie) => ({
   ),
 }));
 
-it("no error shows a string or a number that was sent or echoed, but its context has them", {
-  tags: ["long"],
-}, async () => {
+it("no error shows a string or a number that was sent or echoed, but its context has them", async () => {
   const { fake, open } = await startFake();
   const frame = (args: Term[]) => termTuple(bareAtom("Elixir.Accounts"), bareAtom("login"), args, []);
   fake.processes.expose({

@@ -25,7 +25,7 @@ const sent = (value: unknown, profile: ProfileName = "elixir") =>
 const received = (value: unknown): any => fromTerm(toTerm(value));
 
 describe.each<ProfileName>(["elixir", "erlang"])("with the profile %s", (profile) => {
-  it("every term survives a round trip unchanged", { tags: ["long"] }, () => {
+  it("every term survives a round trip unchanged", () => {
     fc.assert(
       fc.property(terms(), (term) => {
         const back = toTerm(fromTerm(new Tuple([term]), profile), profile) as Tuple;
@@ -230,7 +230,7 @@ it.each<[string, () => unknown, string]>([
   expect(() => sent(make())).toThrow(expect.objectContaining({ code: "VALUE_INVALID" }));
 });
 
-it("unbounded property names cannot fill the node's atom table", { tags: ["long"] }, async () => {
+it("unbounded property names cannot fill the node's atom table", async () => {
   // Use a separate copy of the client, because other tests still need to create atoms.
   vi.resetModules();
   const { toTerm: convert, stringKeys: withTexts } = await import("../src/index.ts");

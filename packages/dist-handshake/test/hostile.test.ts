@@ -55,7 +55,6 @@ const machines = {
 describe("hostile peers", () => {
   it.each(Object.keys(machines) as (keyof typeof machines)[])(
     "an %s continues or fails with a coded error, and shows no secret",
-    { tags: ["long"] },
     (which) => {
       fc.assert(
         fc.property(input(which.includes("initiator") ? "acceptor" : "initiator"), (received) => {

@@ -48,7 +48,7 @@ function chunksOf(whole: Buffer, lengths: readonly number[]): Buffer[] {
 }
 
 describe("the server state machine", () => {
-  it("survives any bytes on any connections, and stays within its limits", { tags: ["long"] }, () => {
+  it("survives any bytes on any connections, and stays within its limits", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const registry = new NodeRegistry(LIMITS);

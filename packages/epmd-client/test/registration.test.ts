@@ -193,7 +193,7 @@ describe("a registration that is kept", () => {
     await registration.close();
   });
 
-  it("waits longer before each attempt, with random delays", { tags: ["long"] }, async () => {
+  it("waits longer before each attempt, with random delays", async () => {
     const server = await epmd();
     const clock = new FakeClock();
     const waits: number[] = [];

@@ -23,7 +23,7 @@ describe("a pattern", () => {
     expect(matches(pattern, name)).toBe(expected);
   });
 
-  it("matches like an equivalent regular expression", { tags: ["long"] }, () => {
+  it("matches like an equivalent regular expression", () => {
     const letters = (all: string) => fc.string({ unit: fc.constantFrom(...all), maxLength: 12 });
     fc.assert(
       fc.property(letters("ab*?"), letters("ab"), (pattern, name) => {

@@ -253,9 +253,7 @@ describe("FrameSplitter with oversized frames", () => {
   });
 });
 
-it("memory for a frame grows with the bytes that have arrived, not with the announced length", {
-  tags: ["long"],
-}, () => {
+it("memory for a frame grows with the bytes that have arrived, not with the announced length", () => {
   const length = 128 * 1024 * 1024;
   const announced = Buffer.alloc(4);
   announced.writeUInt32BE(length);

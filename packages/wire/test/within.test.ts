@@ -38,7 +38,7 @@ it("prefers an earlier abort, and then ignores the work's failure", async () => 
   await expect(unlessAborted(AbortSignal.abort("enough"), Promise.reject("late"))).rejects.toBe("enough");
 });
 
-it("survives a garbage collection", { tags: ["long"] }, async () => {
+it("survives a garbage collection", async () => {
   const waiting = within(50, never(), new AbortController().signal);
   await setImmediate();
   setFlagsFromString("--expose-gc");

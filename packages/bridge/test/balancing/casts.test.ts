@@ -37,7 +37,7 @@ it("calls and casts that alternate under one pattern both reach both nodes", asy
   expect(service.started()).toEqual([60, 60, 0]);
 });
 
-it("a throttled node gets few casts", { tags: ["long"] }, async () => {
+it("a throttled node gets few casts", async () => {
   await using service = await startService(routesOf(100));
   service.work.fill(() => OK);
   service.work[1] = declines;

@@ -32,7 +32,7 @@ async function shareBesideWave(service) {
   return (await service.run(3, { choose: () => CHARGE }))[1];
 }
 
-it("a few slow calls still count as load, because they may be working", { tags: ["long"] }, async () => {
+it("a few slow calls still count as load, because they may be working", async () => {
   await using service = await startService(routesOf(2));
   await answerAfter(service, 6000);
 
@@ -43,7 +43,7 @@ it("a few slow calls still count as load, because they may be working", { tags: 
   expect(await service.run(1, { choose: () => CHARGE })).toEqual(idle);
 });
 
-describe("a wave of calls to a restarted node", { tags: ["long"] }, () => {
+describe("a wave of calls to a restarted node", () => {
   it("does not push other calls away if they are long polls", async () => {
     await using service = await startService(routesOf(2));
     await answerAfter(service, 15_000);

@@ -99,9 +99,7 @@ it.each([7, 0])("invented nodes with creation %i are refused, and leave room for
   expect(() => shop.deploy(100)).not.toThrow();
 });
 
-it("a large state file loads whole and then shrinks, and a forgotten pid is dead", {
-  tags: ["long"],
-}, async () => {
+it("a large state file loads whole and then shrinks, and a forgotten pid is dead", async () => {
   const folder = mkdtempSync(join(tmpdir(), "departed-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const options = { stateFile: join(folder, "state.json"), limits: { maxIdentities: LIMIT } };

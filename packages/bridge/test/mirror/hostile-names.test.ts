@@ -22,9 +22,7 @@ it("a name that is too long for a mirror does not stop other mirrors", async () 
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(["billing2@127.0.0.1 of billing"]);
 });
 
-it("a node cannot take over a hidden node's connections in the other cluster by using its name", {
-  tags: ["long"],
-}, async () => {
+it("a node cannot take over a hidden node's connections in the other cluster by using its name", async () => {
   await using all = new Loopback();
   await all.bridge(["shop", "billing"], { mirrors: [{ from: "shop", to: "billing", as: OWN_NAMES }] });
   const shop1 = await all.node("shop", "shop1@127.0.0.1");

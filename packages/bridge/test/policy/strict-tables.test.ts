@@ -393,7 +393,7 @@ it("a term in an encoding that the copier never writes is denied", () => {
   expect(judge("a", [grant(["info"])], { body })?.what).toBe("size");
 });
 
-it("a request with too many terms is denied", { tags: ["long"] }, () => {
+it("a request with too many terms is denied", () => {
   /** Writing this many terms one by one would take seconds. The list and its tail count too. */
   const withTerms = (count: number) => {
     const header = Buffer.from([TAG.LIST, 0, 0, 0, 0]);

@@ -175,7 +175,7 @@ describe("a deny rule whose name matches no route", () => {
     );
   });
 
-  it("gets a suggestion among thousands of routes", { tags: ["long"] }, () => {
+  it("gets a suggestion among thousands of routes", () => {
     const routes = Array.from({ length: 3000 }, (_one, i) => ({ ...ORDERS, name: `Tenant${i}.Orders` }));
     const policy = [{ action: "deny", names: ["Tenant2718.Odrers", "Tenant5.Admin"] }] as const;
     expect(problemsOf({ routes, policy })).toEqual([

@@ -57,7 +57,7 @@ describe.each([
   ["large", LARGE, false],
   ["small and queued", 1000, true],
   ["large and queued", LARGE, true],
-])("of the calls that are %s", { tags: ["long"] }, (_, value, isQueued) => {
+])("of the calls that are %s", (_, value, isQueued) => {
   it("only the proper ones reach the node", async () => {
     await using two = await start();
     const peer = await two.clusters.raw("shop", "raw");

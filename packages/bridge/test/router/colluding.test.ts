@@ -55,7 +55,6 @@ class Colluder {
 
 it.each([1, 4])(
   "other nodes' relations survive, and the colluding peers leave none behind (seed %i)",
-  { tags: ["long"] },
   async (seed) => {
     const { below, pick } = random(seed * 7919);
     const nodes = ["billing3@billing"];

@@ -45,7 +45,7 @@ describe.each(["standard", "strict"] as const)("with the %s boundary, error_info
       expect(inspectTerm(await two.give(parseTerm(sent))), sent).toBe(inspectTerm(parseTerm(arrives)));
   });
 
-  it("is removed from a large request, whose pids and binaries stay whole", { tags: ["long"] }, async () => {
+  it("is removed from a large request, whose pids and binaries stay whole", async () => {
     await using two = await startTwoClusters({ boundary });
     two.orders.exit();
     two.billing1.serve("orders", { call: (request) => [request, inspectTerm((request as Term[])[1]!)] });

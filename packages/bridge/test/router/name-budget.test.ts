@@ -18,8 +18,6 @@ function atomsFrom(isRemote: boolean): number {
     }
 }
 
-it("one node may use a quarter of its cluster's atom budget, and another site's connection may use all of it", {
-  tags: ["long"],
-}, () => {
+it("one node may use a quarter of its cluster's atom budget, and another site's connection may use all of it", () => {
   expect([atomsFrom(false), atomsFrom(true)]).toEqual([MAX_NAMES[0] / 4, MAX_NAMES[0]]);
 });

@@ -30,7 +30,7 @@ async function open(two: TwoClusters, isMonitored: boolean, request: (values: Re
 }
 
 describe("a server that exits right after its answer", () => {
-  it("still answers, and only once", { tags: ["long"] }, async () => {
+  it("still answers, and only once", async () => {
     await using two = await startTwoClusters({ boundary: "strict" });
     const { server, got, pid, tag } = await open(two, true);
     server.send(pid, tuple(tag, LARGE));
@@ -51,7 +51,7 @@ describe("a server that exits right after its answer", () => {
     expect(await answer).toHaveLength(LARGE.length);
   });
 
-  it("still delivers the values of its stream", { tags: ["long"] }, async () => {
+  it("still delivers the values of its stream", async () => {
     await using two = await startTwoClusters({ boundary: "strict" });
     const { server, got, pid, tag, asked } = await open(two, true, (values) =>
       tuple(atom("$stream"), values, 2, 1),

@@ -98,9 +98,7 @@ it("a limit slows only the retries of its own function, and a request that is to
   expect(turnsInOneSecond(pacers.after(failure(LIMIT, "quick/1")))).toBeCloseTo(50, -0.5);
 });
 
-it("a subscription reloads at once, queues only to retry, and leaves the queue when it ends", {
-  tags: ["long"],
-}, async () => {
+it("a subscription reloads at once, queues only to retry, and leaves the queue when it ends", async () => {
   vi.useRealTimers();
   const leave = vi.fn();
   const pacer = { enqueue: vi.fn((_onTurn: () => void) => leave), failed: vi.fn(), succeeded: vi.fn() };

@@ -104,7 +104,7 @@ describe("a fragmented message", () => {
     expect(() => fragments.next(1n, 96n, Buffer.alloc(1))).toThrow(failure("FRAGMENT_LIMIT"));
   });
 
-  it("is skipped beyond its limit, except its first 64 KiB", { tags: ["long"] }, () => {
+  it("is skipped beyond its limit, except its first 64 KiB", () => {
     const fragments = new Whole({ maxFragmentBytes: 300 * 1024 }, 200 * 1024);
     fragments.first(1n, 5n, kib(40, 1), []);
     for (const number of [4n, 3n, 2n]) fragments.next(1n, number, kib(60, 2));

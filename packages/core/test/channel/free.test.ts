@@ -47,9 +47,7 @@ function start(
   return made;
 }
 
-it("forwards large messages between sockets unchanged, and frees each when it is sent", {
-  tags: ["long"],
-}, async () => {
+it("forwards large messages between sockets unchanged, and frees each when it is sent", async () => {
   const [[source, relayIn], [relayOut, sink]] = [await sockets(), await sockets()];
   const relayed: Buffer[] = [];
   const received: number[] = [];
@@ -82,9 +80,7 @@ it("forwards large messages between sockets unchanged, and frees each when it is
   for (const socket of [source, relayIn, relayOut, sink]) socket.destroy();
 });
 
-it("retained messages stay intact while connections that pause and close share the read buffer", {
-  tags: ["long"],
-}, async () => {
+it("retained messages stay intact while connections that pause and close share the read buffer", async () => {
   const ends = await Promise.all(Array.from({ length: 4 }, sockets));
   const lengths = [3, 500, 5000, 40_000, 300_000, 1_200_000];
   const kept = ends.map((): Buffer[] => []);

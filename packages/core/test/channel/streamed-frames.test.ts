@@ -59,7 +59,7 @@ function read(bytes: Buffer, cuts: readonly number[], flags: bigint): string[] {
   return got;
 }
 
-it("messages are decoded the same wherever their bytes are cut", { tags: ["long"] }, () => {
+it("messages are decoded the same wherever their bytes are cut", () => {
   const sizes = fc.array(fc.constantFrom(0, 10, 5000, 65_500, 65_536, 70_000, 131_072, 300_000), {
     maxLength: 8,
   });

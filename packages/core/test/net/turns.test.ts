@@ -72,7 +72,7 @@ function stoppedClock(): (ms: number) => void {
 }
 
 describe("connections with a lot of data to read", () => {
-  it("take turns by cluster, however many one cluster has", { tags: ["long"] }, async () => {
+  it("take turns by cluster, however many one cluster has", async () => {
     const busy = new Busy();
     const [shop, billing] = [new FragmentRoom(1e6), new FragmentRoom(1e6)];
     const all = await Promise.all(Array.from({ length: 10 }, () => busy.flooded("shop", shop)));

@@ -122,7 +122,7 @@ describe("two ends of a link", () => {
   const spawn = (node: TestNode, got: Term[]): Process =>
     node.table.spawn({ trapExit: true, onMessage: (message) => void got.push(message) });
 
-  it("agree in the end, for any actions and any order of signals", { tags: ["long"] }, async () => {
+  it("agree in the end, for any actions and any order of signals", async () => {
     await fc.assert(
       fc.asyncProperty(ops, fc.boolean(), async (list, leftEnds) => {
         const { network, left, right } = twoNodes();

@@ -180,7 +180,7 @@ describe("text that is not a literal", () => {
 });
 
 describe("after printing and parsing", () => {
-  it.each(["erlang", "elixir"] as const)("every term is the same in %s", { tags: ["long"] }, (syntax) => {
+  it.each(["erlang", "elixir"] as const)("every term is the same in %s", (syntax) => {
     fc.assert(
       fc.property(terms({ identifiers: false }), (term) => {
         const source = inspectTerm(term, { syntax });

@@ -49,7 +49,7 @@ const entries = (stdout: string) =>
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 
 describe("isthmus run", () => {
-  it("runs until SIGTERM, and then deregisters from epmd", { tags: ["long"] }, async () => {
+  it("runs until SIGTERM, and then deregisters from epmd", async () => {
     const { child, printed, ended, ports } = await run();
     await printed("isthmus started");
     for (const port of ports) {
@@ -66,9 +66,7 @@ describe("isthmus run", () => {
       await expect(listNames({ port })).rejects.toMatchObject({ code: "EPMD_UNREACHABLE" });
   });
 
-  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", {
-    tags: ["long"],
-  }, async () => {
+  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", async () => {
     const { child, printed, ended, ports } = await run();
     await printed("isthmus started");
     // The shutdown waits for a node that reads nothing, so it is still going on when the second signal
@@ -94,7 +92,7 @@ describe("isthmus run", () => {
     expect(status).toBe(1);
   });
 
-  it("lets flags override the log settings", { tags: ["long"] }, async () => {
+  it("lets flags override the log settings", async () => {
     const { child, printed, ended } = await run(["--log-format", "pretty", "--log-level", "debug"]);
     await printed("isthmus started");
     child.kill("SIGTERM");
@@ -106,24 +104,18 @@ describe("isthmus run", () => {
     expect(stdout).not.toContain("\u001b");
   });
 
-  it.runIf(process.platform === "linux")(
-    "runs when the disk of its log is full",
-    { tags: ["long"] },
-    async () => {
-      const full = openSync("/dev/full", "w");
-      const { child, ended, ports } = await run([], 0, full);
-      closeSync(full);
-      for (const port of ports)
-        await expect
-          .poll(() => listNames({ port }).catch(() => undefined), { timeout: 20_000 })
-          .toBeDefined();
-      child.kill("SIGHUP");
-      child.kill("SIGTERM");
-      expect(await ended).toMatchObject({ status: 0, stderr: "" });
-    },
-  );
+  it.runIf(process.platform === "linux")("runs when the disk of its log is full", async () => {
+    const full = openSync("/dev/full", "w");
+    const { child, ended, ports } = await run([], 0, full);
+    closeSync(full);
+    for (const port of ports)
+      await expect.poll(() => listNames({ port }).catch(() => undefined), { timeout: 20_000 }).toBeDefined();
+    child.kill("SIGHUP");
+    child.kill("SIGTERM");
+    expect(await ended).toMatchObject({ status: 0, stderr: "" });
+  });
 
-  it("keeps running after the reader of its log has exited", { tags: ["long"] }, async () => {
+  it("keeps running after the reader of its log has exited", async () => {
     const { child, printed, ended, ports } = await run();
     await printed("bridge node started");
     child.stdout!.destroy();
@@ -134,7 +126,7 @@ describe("isthmus run", () => {
     expect(await ended).toMatchObject({ status: 0, stderr: "" });
   });
 
-  it("exits with status 1 when it cannot start, and leaves nothing running", { tags: ["long"] }, async () => {
+  it("exits with status 1 when it cannot start, and leaves nothing running", async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const taken = (server.address() as { port: number }).port;

@@ -90,7 +90,7 @@ it("a gap does not wait for another process's casts", { tags: ["long"] }, async 
   await expect.poll(() => seen).toEqual(["gap"]);
 });
 
-it("a gap waits for the older events", { tags: ["long"] }, async () => {
+it("a gap waits for the older events", async () => {
   const { pubSub, seen, release, south } = await startSites();
   const { queuedBroadcasts } = south.router("shop").direction(south.router("web"));
   const ended = vi.spyOn(queuedBroadcasts, "ended");

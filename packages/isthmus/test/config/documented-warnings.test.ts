@@ -44,7 +44,7 @@ function configurationsIn(path: string): string[] {
   return texts.filter((one) => /^clusters:\n/m.test(one) && !/^apiVersion:/m.test(one));
 }
 
-it("no configuration that we show causes a warning", { tags: ["long"] }, async () => {
+it("no configuration that we show causes a warning", async () => {
   const found: string[] = [];
   let count = 0;
   for (const path of files)

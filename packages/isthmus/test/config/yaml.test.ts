@@ -95,7 +95,7 @@ describe("limits", () => {
     expect(await refusalOf(parse(`\`\`\`yaml\n${CLUSTERS}\`\`\``))).toContain("Markdown code fence");
   });
 
-  it("list the first hundred problems, and only a part of a very long line", { tags: ["long"] }, async () => {
+  it("list the first hundred problems, and only a part of a very long line", async () => {
     const routes = Array.from({ length: 1000 }, () => "{ from: shop, to: billing, nam: a }");
     const refusal = await refusalOf(parse(`${CLUSTERS}routes: [${routes.join(", ")}]`));
     expect(refusal).toMatch(/^isthmus\.yaml has 1000 problems:.*Only the first 100 problems are shown\.$/s);

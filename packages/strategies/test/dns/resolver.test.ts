@@ -73,7 +73,6 @@ describe("the name servers", () => {
     ["are silent", "TIMEOUT", () => []],
   ] as const satisfies readonly [string, string, Script][])(
     "that %s are a failure",
-    { tags: ["long"] },
     async (_, reason, script) => {
       const asked = resolve([await server(script)], { timeoutMs: 500, attempts: 1 });
       await expect(asked).rejects.toMatchObject({ code: "DISCOVERY_FAILED", context: { reason } });
@@ -175,7 +174,7 @@ describe("a name server", () => {
     ["answers REFUSED", (query) => [answerTo(query, { flags: REFUSED })]],
     ["answers BADVERS", (query) => [answerTo(query, { additionals: [BADVERS] })]],
     ["is silent", () => []],
-  ])("that %s to EDNS is asked without", { tags: ["long"] }, async (_, refusal) => {
+  ])("that %s to EDNS is asked without", async (_, refusal) => {
     const old = await server((query) =>
       query.packet.additionals?.length ? refusal(query) : [addressesTo(query, ["10.0.0.1"])],
     );

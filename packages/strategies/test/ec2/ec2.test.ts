@@ -156,7 +156,7 @@ describe("requests", () => {
     expect(filters(2)).toEqual(filters(0));
   });
 
-  it("stop at the page limit", { tags: ["long"] }, async () => {
+  it("stop at the page limit", async () => {
     aws.pages = Array.from({ length: 101 }, () => []);
     const { reports, reported } = start();
     await reported(1);

@@ -215,7 +215,7 @@ it("does not announce itself in a dry run", async () => {
   expect(server.last.sent).toEqual([undefined, undefined]);
 });
 
-it("limits the nodes, and warns once", { tags: ["long"] }, async () => {
+it("limits the nodes, and warns once", async () => {
   const { server, reports, logger } = await start();
   for (let n = 0; n < 4100; n++) server.last.events.notified(`n${n}@h`);
   const last = reports.at(-1)!;
