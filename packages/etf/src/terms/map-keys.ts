@@ -83,10 +83,9 @@ function isAscending(keys: readonly (Uint8Array | string)[]): boolean {
 }
 
 function isBefore(one: Uint8Array, other: Uint8Array): boolean {
-  const common = Math.min(one.length, other.length);
   let at = 0;
-  while (at < common && one[at] === other[at]) at++;
-  return at < common ? (one[at] as number) < (other[at] as number) : one.length < other.length;
+  while (at < one.length && one[at] === other[at]) at++;
+  return (one[at] ?? -1) < (other[at] ?? -1);
 }
 
 function binariesRepeat(keys: readonly (Uint8Array | string)[]): boolean {
