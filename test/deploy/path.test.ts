@@ -1,8 +1,9 @@
 // Follows the manual's path as a new user would, with the commands and files that its pages print. Each step
 // builds on the one before. pods.nightly.test.ts runs the commands that need Kubernetes.
 import { readFileSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { expect, it } from "vitest";
+import { command } from "../support/command.ts";
 import { STARTER } from "../support/guides.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
 import { isNightly } from "../support/nightly.ts";
@@ -119,7 +120,7 @@ describeNetwork("the path", () => {
 
     await withCalls(async () => {
       await shell(
-        `sed -i 's,[^ ]*/isthmus.js,/usr/local/lib/${released},' /usr/local/bin/isthmus`,
+        `sed -i 's,[^ ]*/${basename(command)},/usr/local/lib/${released},' /usr/local/bin/isthmus`,
         "cp ~/released.service /etc/systemd/system/isthmus@.service",
       );
       await rollOut(releasedPool);

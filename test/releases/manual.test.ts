@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { command } from "../support/command.ts";
 import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
@@ -38,7 +39,7 @@ async function formsOn({ host }: Machine): Promise<number> {
   const pids = (await host.run("ip", "netns", "pids", host.namespace)).match(/\d+/g) ?? [];
   return pids.filter((pid) => {
     try {
-      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("isthmus.js\0form\0");
+      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(`${command}\0form\0`);
     } catch {
       return false;
     }
