@@ -10,10 +10,10 @@ async function callMany(service, count) {
   }
 }
 
-/** Answers thirty calls of the first function, each after `ms`. */
-async function answerAfter(service, ms) {
+/** Answers calls of the first function, each after `ms`. */
+async function answerAfter(service, ms, count = 30) {
   service.work.fill(service.takes(ms));
-  await callMany(service, 30);
+  await callMany(service, count);
   for (let i = 0; i < 10; i++) await service.pass(ms / 10);
 }
 
@@ -60,6 +60,12 @@ describe("a wave of calls to a restarted node", () => {
     await using service = await startService(routesOf(2));
     await answerAfter(service, 60_000);
     await answerAfter(service, 100);
+    expect(await shareBesideWave(service)).toBe(0);
+  });
+
+  it("counts as load after a single late answer", async () => {
+    await using service = await startService(routesOf(2));
+    await answerAfter(service, 15_000, 1);
     expect(await shareBesideWave(service)).toBe(0);
   });
 
