@@ -139,11 +139,6 @@ export class History {
 
   #track(problems: readonly Problem[], bridge: BridgeStatus | undefined, now: number): void {
     const before = this.#tracked;
-    const successesOf = (routes: readonly string[]): number => {
-      const own = new Set(routes);
-      const traffic = own.size === 0 ? [] : (bridge?.traffic ?? []);
-      return sum(traffic.map((one) => (one.successful && own.has(keyOf(one)) ? one.successful : 0)));
-    };
     const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
     this.#tracked = new Map(
       listed.map((problem) => {
@@ -154,16 +149,14 @@ export class History {
         const record = recordOf(problem, id, known?.record.since ?? this.#sampledAt);
         const isFromStart = known?.isFromStart ?? this.#startingSince !== undefined;
         const routes = [...outages, ...degraded].map(keyOf);
-        const successes = known?.successes ?? successesOf(routes);
+        const successes = known?.successes ?? successesOf(routes, bridge);
         return [id, { record, cluster, secondsAgo, routes, isFromStart, successes }];
       }),
     );
 
     const lasting = [...this.#tracked.values()].filter(({ record }) => isSerious(record));
     const ended = [...before.values()]
-      .filter((one) => isSerious(one.record) && !one.isFromStart && hasEnded(one, lasting))
-      // Failures expire one by one, so too few may be left although no call has succeeded.
-      .filter((one) => !isAboutCalls(one) || successesOf(one.routes) > one.successes)
+      .filter((one) => isSerious(one.record) && !one.isFromStart && hasEnded(one, lasting, bridge))
       .map(({ record }) => ({ at: now, record: { ...record, until: this.#sampledAt } }));
     // With too many problems, or with no bridge, one that is no longer listed may well go on.
     const isCertain = lasting.length < MAX_PROBLEMS && this.#startingSince === undefined;
@@ -175,10 +168,15 @@ export class History {
 
 /** A problem that has turned into another one has not ended, as when a cluster loses its last node. */
 function hasEnded(
-  { record, cluster, routes, secondsAgo = 0 }: Tracked,
+  { record, cluster, routes, secondsAgo, successes }: Tracked,
   lasting: readonly Tracked[],
+  bridge: BridgeStatus | undefined,
 ): boolean {
-  if (secondsAgo >= EXPIRING_SECONDS) return false;
+  if (secondsAgo !== undefined) {
+    if (secondsAgo >= EXPIRING_SECONDS) return false;
+    // Failures expire one by one, so too few may be left although no call has succeeded.
+    if (routes.length > 0 && successesOf(routes, bridge) <= successes) return false;
+  }
   // A cluster is back even if the calls that failed meanwhile are still listed.
   const own = new Set(isUnreachable(record) ? [] : routes);
   return !lasting.some((other) => {
@@ -192,8 +190,10 @@ function hasEnded(
   });
 }
 
-function isAboutCalls({ secondsAgo, routes }: Tracked): boolean {
-  return secondsAgo !== undefined && routes.length > 0;
+function successesOf(routes: readonly string[], bridge: BridgeStatus | undefined): number {
+  if (bridge === undefined || routes.length === 0) return 0;
+  const own = new Set(routes);
+  return sum(bridge.traffic.map((one) => (one.successful && own.has(keyOf(one)) ? one.successful : 0)));
 }
 
 function isUnreachable({ code }: RecordedProblem): boolean {
