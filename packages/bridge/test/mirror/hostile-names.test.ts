@@ -22,6 +22,23 @@ it("a name that is too long for a mirror does not stop other mirrors", async () 
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(["billing2@127.0.0.1 of billing"]);
 });
 
+it("the status says why a node has no mirror, until it has one or has left", async () => {
+  await using all = new Loopback();
+  const bridge = await all.bridge(["shop", "billing"], {
+    mirrors: [{ from: "shop", to: "billing", max: 1 }],
+  });
+  const reasons = () => bridge.status().unmirrored?.map(({ from, node, error }) => [from, node, error]);
+  const first = await all.node("billing", "billing1@127.0.0.1");
+  const long = await all.node("billing", `${"x".repeat(250)}@h`);
+  const second = await all.node("billing", "billing2@127.0.0.1");
+  await expect.poll(reasons).toEqual([long, second].map(({ name }) => ["shop", name, "MIRROR_LIMIT"]));
+
+  await first.close();
+  await expect.poll(reasons).toEqual([["shop", long.name, "NODE_NAME_INVALID"]]);
+  await long.close();
+  await expect.poll(reasons).toBeUndefined();
+});
+
 it("a node cannot take over a hidden node's connections in the other cluster by using its name", async () => {
   await using all = new Loopback();
   await all.bridge(["shop", "billing"], { mirrors: [{ from: "shop", to: "billing", as: OWN_NAMES }] });
@@ -56,6 +73,7 @@ it("while a node is down, its name stays with its cluster", async () => {
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual([]);
   await all.node("billing", "next1@127.0.0.1");
   await expect.poll(() => [...all.codes, ...mirroredIn("shop", bridge)]).toEqual(["MIRROR_NAME_TAKEN"]);
+  expect(bridge.status().unmirrored).toMatchObject([{ node: next1.name, error: "MIRROR_NAME_TAKEN" }]);
   await all.node("next", "next1@127.0.0.1");
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(["next1@127.0.0.1 of next"]);
 });
@@ -104,6 +122,7 @@ it("a node cannot make the other cluster's nodes dial a host that it does not ru
   await all.node("shop", "shop1@127.0.0.1");
   await expect.poll(() => mirroredIn("billing", bridge)).toEqual(["shop1@127.0.0.1 of shop"]);
   expect(all.codes).toEqual(["MIRROR_HOST_INVALID"]);
+  expect(bridge.status().unmirrored).toMatchObject([{ error: "MIRROR_HOST_INVALID" }]);
 });
 
 it("nodes that come and go do not pause the other cluster's nodes", async () => {
