@@ -1,6 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
+import { OPTIONAL } from "../../scripts/lib/optional-packages.mjs";
 
 const home = fileURLToPath(new URL("../../packages/isthmus", import.meta.url));
 
@@ -21,7 +22,7 @@ export async function bundleCommand(): Promise<void> {
     target: "node20",
     conditions: ["@isthmus/source"],
     logLevel: "warning",
-    external: ["@aws-sdk/client-ec2", "bufferutil", "nats", "pg", "pg-native", "utf-8-validate"],
+    external: OPTIONAL,
     // Bundled CommonJS dependencies need `require`.
     banner: {
       js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
