@@ -30,6 +30,7 @@ const MISTAKES = [
   [route({ rate: 10 }), "rate must be an object with perSecond."],
   [route({ rate: { per_second: 1 } }), "per_second is not an option. Write perSecond instead."],
   [route({ operation: ["call"] }), "Write operations instead."],
+  [group({ topics: "" }), "topics must be an array."],
   [route({ nodes: "billing*" }), "nodes must be an array."],
   [route({ nodes: undefined, node: "billing1@billing" }), "Write nodes instead."],
   [route({ name: undefined, function: ["a:b/1"] }), "function must be a string."],
@@ -96,12 +97,27 @@ it("only warns about other unknown keys, and about a near miss beside the right 
   expect(ignored.map(({ fields }) => fields.option)).toEqual(["boundry", "routes[0].owner"]);
 });
 
+it("only warns about a key of the file whose value the program has copied to the right key", async () => {
+  const rate = { per_second: 1, perSecond: 1 };
+  await using clusters = await start(route({ max_bytes: 100, maxBytes: 100, rate }));
+
+  const ignored = clusters.log.filter(({ message }) => message === "option ignored");
+  expect(ignored.map(({ fields }) => fields.option)).toEqual([
+    "routes[0].max_bytes",
+    "routes[0].rate.per_second",
+  ]);
+});
+
 it.each([
   { clusters: { shop: own, billing: own, max_bytes: own } },
   shop({ discovery: { my_nodes: { strategy: "epmd", config: { polling_interval: 5 } } } }),
   route({ maxBytes: "100", rate: false, max_running: undefined }),
   group({ maxMembers: 0 }),
   { pool: true },
+  // These come from `process.env.POOL && { ... }` or `limit && { ... }`.
+  { pool: "", tracing: "" },
+  route({ rate: 0, ejectFailing: 0 }),
+  shop({ clients: "" }),
 ])("leaves alone what works: %j", (options) => {
   expect([...problemsOf(options, "error"), ...problemsOf(options, "warning")]).toEqual([]);
 });

@@ -38,7 +38,7 @@ export interface ShapeReport {
  * Reports where `value` does not fit `shape`. Each message starts with a verb, and follows the option's path.
  */
 export function checkShape(value: unknown, shape: OptionShape, path: OptionPath, report: ShapeReport): void {
-  if (isAbsent(value) || shape === "any") return;
+  if (isAbsent(value, shape) || shape === "any") return;
 
   if (typeof shape === "string") {
     if (!FITS[shape](value))
@@ -86,9 +86,13 @@ const FITS = {
   function: (value: unknown) => typeof value === "function",
 };
 
-/** Programs write `isProduction && { ... }` to leave an option out. */
-function isAbsent(value: unknown): boolean {
-  return value === undefined || value === null || value === false;
+/** Programs write `isProduction && { ... }` or `process.env.POOL && { ... }` to leave an option out. */
+function isAbsent(value: unknown, shape: OptionShape): boolean {
+  if (value === undefined || value === null || value === false) return true;
+  if (value !== "" && value !== 0) return false;
+  if (typeof shape === "string") return shape === "function";
+  // An empty string in place of a list or a choice may be meant as a restriction.
+  return "oneOf" in shape ? shape.oneOf.includes(false) : !("listOf" in shape);
 }
 
 function withKeys({ keys, required = Object.keys(keys) }: ObjectShape): string {
@@ -109,8 +113,11 @@ function checkObject(
     if (value === undefined || Object.hasOwn(keys, key)) continue;
     const camelCase = key.replace(/[_-]([a-z])/g, (_, letter: string) => letter.toUpperCase());
     const guess = nearest(camelCase, Object.keys(keys));
+    // A program that converts the file's keys may leave the original beside its copy.
     const matters = (meant: string): boolean =>
-      meant === camelCase || (isMissing(meant) && [...restricting, ...required].includes(meant));
+      meant === camelCase
+        ? given[meant] !== value
+        : isMissing(meant) && [...restricting, ...required].includes(meant);
     if (guess !== undefined && matters(guess)) {
       misspelt.add(guess);
       report.error([...path, key], `is not an option. Write ${guess} instead.`);
