@@ -86,6 +86,21 @@ it.each([1, 256, -1, 2 ** 40])("an exit with a stack trace whose arity is %d cou
   expect(encode(cross(ofFunction))).toEqual(encode(termOf("{ref, exit, {ok, []}}")));
 });
 
+it("a server's exit reason cannot hide a stack trace by starting with a reference, as a result does", () => {
+  const cleaned = (text: string, isUntrusted: boolean): Buffer => {
+    const body = copied(termOf(text, { raw: RAW }));
+    keepKindOfCrash(body, isUntrusted);
+    return body.out.take();
+  };
+  const written = (text: string): Buffer => copied(termOf(text, { raw: RAW })).out.take();
+  const stack = "[{ok, ok, 1, [{file, raw}]}]";
+
+  expect(cleaned(`{ref, ${stack}}`, true)).toEqual(written("{error, []}"));
+  expect(cleaned(`{ref, ${stack}}`, false)).toEqual(written(`{ref, ${stack}}`));
+  for (const harmless of ["{ref, [raw]}", `{ref, return, ${stack}}`])
+    expect(cleaned(harmless, true)).toEqual(written(harmless));
+});
+
 it("a cluster that is not untrusted keeps its lines", () => {
   expect(encode(cross(raised(RAW), { untrusted: undefined }))).toEqual(encode(raised(RAW)));
 });
