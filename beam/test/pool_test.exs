@@ -493,6 +493,21 @@ defmodule Isthmus.PoolTest do
     refute reports =~ "hunter2"
   end
 
+  test "a program still gets its environment after a code upgrade", %{group: group} do
+    start_supervised!({Worker, name: group, command: ["node", path()], env: [{"TOKEN", "hunter2"}], await: @long})
+    {module, original, file} = :code.get_object_code(Worker.Options)
+    on_exit(fn -> :code.load_binary(module, file, original) && :code.purge(module) end)
+
+    source = File.read!(Path.expand("../lib/isthmus/worker/options.ex", __DIR__))
+    changed = String.replace(source, "@moduledoc false", "def added, do: :ok")
+    ExUnit.CaptureIO.capture_io(:stderr, fn -> Code.compile_string(changed) end)
+    :code.purge(module)
+
+    System.cmd("sh", ["-c", "kill -KILL #{Worker.call(group, :pid, @long)}"])
+    assert_receive {@exit, _, _}
+    assert Worker.try_call(group, {:env, "TOKEN"}, @long) == {:ok, "hunter2"}
+  end
+
   test "a wrong call fails only its caller", %{group: group} = context do
     start(context)
     running = async(group, :wait)

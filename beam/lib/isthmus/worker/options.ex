@@ -2,6 +2,8 @@ defmodule Isthmus.Worker.Options do
   @moduledoc false
   # Checks the options that `Isthmus.Worker` documents.
 
+  alias Isthmus.Worker.Secret
+
   @common [command: nil, id: nil, cd: ".", env: [], shutdown: 10_000, replace_after: 15_000, log_level: :info]
   @pool [
     name: nil,
@@ -29,11 +31,10 @@ defmodule Isthmus.Worker.Options do
     Map.update!(Map.new(@pool ++ options), :env, &hide/1)
   end
 
-  # A supervisor's reports print a child's arguments, and a crash prints the state and the arguments in the stack
-  # trace. None of them prints what a closure holds.
+  # A supervisor's reports print a child's arguments, and a crash prints the state and a function's arguments.
   @spec hide(Enumerable.t() | hidden) :: hidden
   defp hide({__MODULE__, _reveal} = hidden), do: hidden
-  defp hide(env), do: {__MODULE__, fn -> Enum.to_list(env) end}
+  defp hide(env), do: {__MODULE__, Secret.hide(Enum.to_list(env))}
 
   @doc "Returns the variables of `:env`. Do not keep them in a process's state."
   @spec env(map) :: [{term, term}]
