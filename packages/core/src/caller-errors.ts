@@ -8,6 +8,8 @@ import { IsthmusError, isIsthmusError } from "@isthmus/wire";
  */
 export function forCaller(error: unknown, signal?: AbortSignal): unknown {
   if (!isIsthmusError(error) || error === signal?.reason) return error;
+  // Only the program has subclasses, for example in a `match` function, and a copy would lose the class.
+  if (error.constructor !== IsthmusError) return error;
 
   const { code, message, cause, context } = error;
   const copy = new IsthmusError(code, message, { cause, context });

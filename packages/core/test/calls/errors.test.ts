@@ -75,6 +75,19 @@ it("a failed function keeps its details, and an abort keeps its reason", async (
   await expect(tool.call(ORDERS, 1, { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
 });
 
+it("an error of the program's own class is not replaced by a copy", async () => {
+  class OrderError extends IsthmusError {}
+  const { tool } = await start();
+  const error = new OrderError("OURS", "This is not an order.");
+  const process = tool.spawn();
+  process.send(process.pid, 1);
+
+  const match = (): boolean => {
+    throw error;
+  };
+  await expect(process.receive({ match })).rejects.toBe(error);
+});
+
 it("a handshake that times out names the peer, and shows its caller", async () => {
   const { tool } = await start({ resolver: await silentPeer(), setupTimeoutMs: 200 });
   const { code, message, stack } = await failureOf(() => tool.connect(PEER));
