@@ -1,6 +1,6 @@
 import type { HiddenNode } from "@isthmus/core";
 import { Atom, atom, ExportFun, type Term, Tuple } from "@isthmus/etf";
-import { isIsthmusError } from "@isthmus/wire";
+import { isIsthmusError, type NodeName } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import { familyProblem, nameProblem } from "./name-problem.ts";
 
@@ -79,6 +79,19 @@ export class BeamCalls {
     return { release, preventsOverlap, ipFamily: this.#ipFamily };
   }
 
+  /**
+   * The port at which the node would dial `peer`. Its epmd module knows that, also if it runs without epmd.
+   * @returns undefined if that module finds no port
+   * @throws IsthmusError
+   */
+  async portOf({ name, host }: NodeName): Promise<number | undefined> {
+    const module = await this.#call(undefined, ASK_MS, "net_kernel", "epmd_module", []);
+    const args = [name, host].map((text) => Array.from(text, (character) => character.codePointAt(0)!));
+    const answer = await this.#call(undefined, ASK_MS, String(module), "port_please", args);
+    const [tag, port] = answer instanceof Tuple ? answer.elements : [];
+    return tag === atom("port") ? Number(port) : undefined;
+  }
+
   /** Calls `net_kernel:connect_node(Peer)`. @throws IsthmusError `PEER_UNREACHABLE` */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
     const answer = await this.#call(signal, CONNECT_MS, "net_kernel", "connect_node", [atom(peer)]);
@@ -155,13 +168,16 @@ export class BeamCalls {
   }
 
   #call(
-    signal: AbortSignal,
+    signal: AbortSignal | undefined,
     timeoutMs: number,
     module: string,
     name: string,
     args: readonly Term[],
   ): Promise<Term> {
-    return this.#hidden.processes.rpc(this.node, module, name, args, { timeoutMs, signal });
+    return this.#hidden.processes.rpc(this.node, module, name, args, {
+      timeoutMs,
+      ...(signal && { signal }),
+    });
   }
 
   #unexpected(mfa: string): Error {

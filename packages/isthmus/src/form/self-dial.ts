@@ -5,21 +5,29 @@ import { lookup } from "node:dns/promises";
 import { isIsthmusError, isLoopback, parseNodeName } from "@isthmus/wire";
 import { interfaceAddresses, TIMED_OUT, within } from "@isthmus/wire/internal";
 import { withNode } from "../running-node.ts";
+import type { BeamCalls } from "./beam-calls.ts";
 import type { LocalNodeConfig } from "./config.ts";
 
 const LOOKUP_MS = 2000;
 
 /** @returns the problem and its fix if the local node answers to `peer`, and otherwise undefined */
-export async function selfDialProblem(local: LocalNodeConfig, peer: string): Promise<string | undefined> {
+export async function selfDialProblem(
+  local: LocalNodeConfig,
+  calls: BeamCalls,
+  peer: string,
+): Promise<string | undefined> {
   const { host } = parseNodeName(peer);
   const mayShareEndpoint =
     local.port !== undefined || parseNodeName(local.name).name === parseNodeName(peer).name;
   if (!mayShareEndpoint || !(await isThisMachine(host))) return undefined;
 
-  // One machine can run several such nodes on different addresses, so only a handshake can tell.
   const { cookie, tls, resolver } = local;
   const endpoint = await resolver(parseNodeName(local.name), { timeoutMs: LOOKUP_MS });
   try {
+    // `node.port` says only how we reach the node, which may still look up its peers in epmd.
+    if ((await calls.portOf(parseNodeName(peer))) !== endpoint.port) return undefined;
+
+    // One machine can run several such nodes on different addresses, so only a handshake can tell.
     const access = { cookie, resolver: async () => ({ ...endpoint, host }), ...(tls && { tls }) };
     await withNode(peer, access, async () => undefined);
   } catch (error) {
