@@ -4,6 +4,7 @@ import { createSocket } from "node:dgram";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startBridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../../../../test/support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../../../../test/support/epmd.ts";
@@ -90,13 +91,41 @@ describe("check --connect", () => {
     await expectFailure(["check", "--connect", bridgeFile(await gossipOf())], "No node sent a heartbeat");
   });
 
-  it("fails if its only topology finds no node, and only warns beside another", async () => {
-    const local = { strategy: "epmd", config: { hosts: [] } };
-    await expectFailure(["check", "--connect", bridgeFile(local)], "It has found no node");
+  it("warns of a cluster that has scaled to zero, and fails only if a route leads there", async () => {
+    const nobody = { strategy: "epmd", config: { hosts: [] } };
+    const route = { function: "lists:sum/1", nodes: "*" };
+    const file = (from: string, to: string) =>
+      write({
+        clusters: {
+          batch: { node: "to_shop@localhost", cookie: "another", discovery: nobody },
+          shop: { node: "to_batch@localhost", cookie: "biscuit", discovery: { hosts: NODES } },
+        },
+        routes: [{ from, to, ...route }],
+      });
 
-    const { status, text } = await run("check", "--connect", bridgeFile({ ...local, hosts: NODES }));
-    expect(text).toContain("warning: shop: topology discovery has found no node");
+    const { status, text } = await run("check", "--connect", file("batch", "shop"));
+    expect(text).toContain("warning: batch: topology discovery has found no node");
+    expect(text).toContain("The check has connected to no node of batch");
     expect(status).toBe(0);
+
+    await expectFailure(["check", "--connect", file("shop", "batch")], "matches no node of batch");
+  });
+
+  it("says that a listed node is another bridge", async () => {
+    const cluster = (node: string) => ({
+      node,
+      cookie: "biscuit",
+      listen: { host: "127.0.0.1", port: 0 },
+      epmd: { host: "127.0.0.1", port: epmd.port },
+    });
+    const inner = await startBridge({
+      clusters: { a: cluster("a@localhost"), b: cluster("b@localhost") },
+      routes: [],
+    });
+    onTestFinished(() => inner.close());
+
+    const { text } = await run("check", "--connect", bridgeFile({ hosts: ["a@localhost"] }));
+    expect(text).toContain("shop: a@localhost: is another bridge");
   });
 
   it("accepts a cluster of clients in which it hears nobody", LONG, async () => {
@@ -118,6 +147,30 @@ describe("check --connect", () => {
 
     await expectFailure(["check", "--connect", listing("shop@127.0.0.1")], `leads to ${NODES[0]} itself`);
     expect(await run("check", "--connect", listing(...NODES))).toMatchObject({ status: 0 });
+  });
+
+  it("does not take a neighbour for the node itself if the node finds it through epmd", LONG, async () => {
+    const port = Number(await beams[0].eval('element(2, erl_epmd:port_please("shop", "localhost"))'));
+    const file = formFile({ strategy: "epmd", config: { hosts: NODES } }, { port });
+
+    expect(await run("check", "--connect", file)).toMatchObject({ status: 0 });
+  });
+
+  it("fails if a node without epmd would reach its own port under another name", LONG, async () => {
+    const port = await freePort();
+    const name = "alone@localhost";
+    const args = ["-erl_epmd_port", String(port)];
+    const beam = await startBeam({
+      name,
+      cookie: "biscuit",
+      epmdPort: Number(closed),
+      shortNames: true,
+      args,
+    });
+    onTestFinished(() => beam.stop());
+    const file = formFile({ strategy: "epmd", config: { hosts: NODES } }, { name, port });
+
+    await expectFailure(["check", "--connect", file], `${NODES[1]} leads to ${name} itself`);
   });
 });
 
