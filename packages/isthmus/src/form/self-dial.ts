@@ -1,9 +1,9 @@
 // Discovery often reports `shop@10.0.0.5` although the node there is named `shop@host5`. The local node then
 // dials itself under a name that is not its own, and the other names will be just as wrong.
 
-import { lookup } from "node:dns/promises";
+import { addressesOf } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, isLoopback, parseNodeName } from "@isthmus/wire";
-import { interfaceAddresses, TIMED_OUT, within } from "@isthmus/wire/internal";
+import { interfaceAddresses } from "@isthmus/wire/internal";
 import { withNode } from "../running-node.ts";
 import type { BeamCalls } from "./beam-calls.ts";
 import type { LocalNodeConfig } from "./config.ts";
@@ -39,7 +39,7 @@ export async function selfDialProblem(
 }
 
 async function isThisMachine(host: string): Promise<boolean> {
-  const found = await within(LOOKUP_MS, lookup(host, { all: true })).catch(() => []);
+  const found = await addressesOf(host, AbortSignal.timeout(LOOKUP_MS)).catch(() => []);
   const own = new Set(interfaceAddresses().map(({ address }) => address));
-  return found !== TIMED_OUT && found.some(({ address }) => isLoopback(address) || own.has(address));
+  return found.some(({ address }) => isLoopback(address) || own.has(address));
 }
