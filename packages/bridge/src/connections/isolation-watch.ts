@@ -99,9 +99,20 @@ export class IsolationWatch {
     onPeers(cluster, node, own);
   }
 
+  /**
+   * An untrusted node can list any name, and would raise a critical alert with it. So its peer must say the
+   * same, unless the peer is at another site, where we cannot ask.
+   */
+  #isCredible(cluster: Router, { node, peer }: DirectConnection): boolean {
+    if (cluster.restricted === undefined || this.#context.remoteClusterOf(peer) !== undefined) return true;
+    return this.#suspected.get(atom(peer))?.has(node) === true;
+  }
+
   /** Reports the connections that `node` has listed twice in a row. */
-  #report(node: Atom, found: readonly DirectConnection[]): void {
-    const confirmed = found.filter(({ peer }) => this.#suspected.get(node)?.has(peer));
+  #report(cluster: Router, node: Atom, found: readonly DirectConnection[]): void {
+    const confirmed = found.filter(
+      (one) => this.#suspected.get(node)?.has(one.peer) && this.#isCredible(cluster, one),
+    );
     if (found.length === 0) this.#suspected.delete(node);
     else this.#suspected.set(node, new Set(found.map(({ peer }) => peer)));
     const [first] = confirmed;
@@ -117,6 +128,7 @@ export class IsolationWatch {
     const isMirror = (peer: string): boolean =>
       cluster.mirrors.get(atom(peer))?.connection(node) !== undefined;
     this.#report(
+      cluster,
       node,
       found.filter(({ peer }) => !isMirror(peer)),
     );

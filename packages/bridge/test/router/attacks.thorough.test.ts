@@ -51,6 +51,29 @@ it("a node's malformed answer does not stop the search for direct connections", 
   await expect.poll(found).toMatchObject([direct, direct]);
 });
 
+it("an untrusted cluster alone cannot report a direct connection", async () => {
+  const clock = new FakeClock();
+  await using two = await startTwoClusters({ clock, boundary: "strict", untrusted: { shop: {} } });
+  const lists = { shop1: [atom("billing1@billing")], billing1: [] };
+  let answers = 0;
+  for (const name of Object.keys(lists))
+    two.clusters.node(name).processes.expose({
+      "erlang:nodes/0": () => {
+        if (name === "shop1") answers++;
+        return lists[name];
+      },
+    });
+  const found = () => {
+    clock.advance(2000);
+    return two.clusters.bridge.status().directConnections.map(({ node }) => node);
+  };
+  await expect.poll(() => found() && answers).toBeGreaterThan(4);
+  expect(found()).toEqual([]);
+
+  lists.billing1 = [atom("shop1@shop")];
+  await expect.poll(() => found().sort()).toEqual(["billing1@billing", "shop1@shop"]);
+});
+
 describe("a function that a rule allows", () => {
   const allowed = (node: string): PolicyRule => ({
     action: "allow",
