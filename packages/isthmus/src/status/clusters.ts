@@ -6,7 +6,7 @@ import { groupBy } from "@isthmus/bridge/internal";
 import type { Problem } from "../../console/overview.js";
 import { firstFew, keyOf, routeNodes, sharedGroups } from "../../console/words.js";
 import { type Code, judged } from "./kinds.ts";
-import { servedRoutes, subjectOf } from "./routes.ts";
+import { standIns, subjectOf } from "./routes.ts";
 
 const MAX_NODES = 8;
 const MAX_REASONS = 3;
@@ -40,9 +40,7 @@ export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean 
   const own = bridge.targets.filter(({ to }) => to === id);
   const isShared = [...bridge.groups, ...bridge.mirrors].some(({ from, to }) => from === id || to === id);
   if (own.length === 0 || isShared || bridge.targets.some(({ from }) => from === id)) return false;
-  const others = groupBy(servedRoutes(bridge), ({ from, to, name }) =>
-    to === id ? [] : [`${from} ${name}`],
-  );
+  const others = groupBy(standIns(bridge), ({ from, to, name }) => (to === id ? [] : [`${from} ${name}`]));
   return own.every(({ from, name, priority }) =>
     others.get(`${from} ${name}`)?.some((other) => other.priority <= priority),
   );

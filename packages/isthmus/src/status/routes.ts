@@ -10,6 +10,8 @@ import { judged } from "./kinds.ts";
 
 /** A route is reported only after this delay, because nodes need a moment to connect and answer. */
 export const NOWHERE_MS = 5_000;
+/** A call that found no node counts against a stand-in for this long, so that rare calls keep an alert on. */
+const STRANDED_SECONDS = 60;
 const MAX_NAMED = 8;
 const MAX_SENTENCES = 20;
 
@@ -53,7 +55,7 @@ export function routeProblems(
   uptimeSeconds: number,
   elsewhere: ReadonlySet<string>,
 ): Problem[] {
-  const served = new Set(servedRoutes(bridge).map(({ from, name }) => `${from} ${name}`));
+  const served = new Set(standIns(bridge).map(({ from, name }) => `${from} ${name}`));
   const factsOf = (route: Unserved) => {
     const { clients, connected, port } = bridge.clusters.find(({ id }) => id === route.to) ?? {};
     const hasStandIn = served.has(`${route.from} ${route.name}`) || elsewhere.has(keyOf(route));
@@ -99,7 +101,20 @@ export function servedRoutes({ targets }: BridgeStatus): BridgeStatus["targets"]
   return targets.filter(({ nodes }) => nodes.some(({ state }) => state === "up"));
 }
 
-/** The same routes as sentences, for the `problems` in `/status`. */
+/**
+ * The routes that can take another route's calls. A rule may keep some callers from a route that has working
+ * nodes, and only their failed calls show that.
+ */
+export function standIns(bridge: BridgeStatus): BridgeStatus["targets"] {
+  const stranded = new Set(
+    (bridge.causes ?? [])
+      .filter(({ code, secondsAgo }) => code === "no_node" && secondsAgo < STRANDED_SECONDS)
+      .flatMap(({ from, targets, outages }) => [...targets, ...outages].map((name) => `${from} ${name}`)),
+  );
+  return servedRoutes(bridge).filter(({ from, name }) => !stranded.has(`${from} ${name}`));
+}
+
+/** The routes without a node as sentences, for the `problems` in `/status`. */
 export function unservedSentences(bridge: BridgeStatus, uptimeSeconds: number): string[] {
   // A missing function is named, because it may be misspelled. The other reasons concern its whole route.
   const byCause = groupBy(unservedOf(bridge, uptimeSeconds), ({ from, to, name, id = name, why }) => [

@@ -334,6 +334,17 @@ describe("a cluster that cannot be reached", () => {
     expect(scene.overview().problems).toMatchObject([{ code: "standby_unreachable" }]);
   });
 
+  it("is no standby if the policy keeps callers from the other route", async () => {
+    const other = { ...FUNCTIONS[0], to: "partner", nodes: ["partner*"], position: 1, weight: 1 };
+    const policy = [{ action: "deny", from: ["shop"], to: ["billing"], fromNodes: ["shop1*"] }];
+    await using scene = await startScene({ routes: [{ ...FUNCTIONS[0], weight: 1 }, other], policy });
+    await scene.clusters.node("partner1").close();
+    await scene.during(6);
+    await scene.during(1, () => scene.call(0));
+    scene.expectShown("outage", /no node of partner/);
+    expect(scene.screens().status).not.toContain("Another route");
+  });
+
   it("is only a warning for a held bridge", async () => {
     await using scene = await startHealthy();
     await closeBilling(scene);
