@@ -493,6 +493,23 @@ defmodule Isthmus.PoolTest do
     refute reports =~ "hunter2"
   end
 
+  @tag :tmp_dir
+  test "a child specification with an environment fits into a module attribute", %{group: group, tmp_dir: folder} do
+    options = [name: group, command: ["node", path()], env: [{"TOKEN", "hunter2"}], await: @long]
+    file = Path.join(folder, "children.ex")
+
+    File.write!(file, """
+    defmodule Children do
+      @worker Isthmus.Worker.child_spec(#{inspect(options)})
+      def worker, do: @worker
+    end
+    """)
+
+    assert {:ok, [children], _} = Kernel.ParallelCompiler.compile([file], return_diagnostics: true)
+    start_supervised!(children.worker())
+    assert Worker.try_call(group, {:env, "TOKEN"}, @long) == {:ok, "hunter2"}
+  end
+
   test "a program still gets its environment after a code upgrade", %{group: group} do
     start_supervised!({Worker, name: group, command: ["node", path()], env: [{"TOKEN", "hunter2"}], await: @long})
     {module, original, file} = :code.get_object_code(Worker.Options)

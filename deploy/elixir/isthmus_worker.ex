@@ -112,7 +112,9 @@ defmodule Isthmus.Worker do
     # The pool needs a moment to kill the programs that have used up their time.
     shutdown = if options.shutdown == :infinity, do: :infinity, else: options.shutdown + 3000
     id = options.id || {__MODULE__, options.name || options.command}
-    %{id: id, start: {__MODULE__, :start_link, [Keyword.replace(given, :env, options.env)]}, shutdown: shutdown}
+    # The hidden form of `:env` has a fun, which a module attribute cannot hold.
+    passed = if Code.can_await_module_compilation?(), do: given, else: Keyword.replace(given, :env, options.env)
+    %{id: id, start: {__MODULE__, :start_link, [passed]}, shutdown: shutdown}
   end
 
   @doc "Starts the child, with the options that the module's documentation lists."
