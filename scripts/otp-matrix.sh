@@ -112,6 +112,11 @@ done
 loader=$(basename "$(find "$tmp/lib-all" -name 'ld-linux*.so.*' | head -n1)")
 [ -n "$loader" ] || { echo "otp-matrix: the downloaded packages contain no ld.so" >&2; exit 1; }
 
+# Common Test links to Debian's jQuery, and refuses to run without it.
+for link in "$tmp"/usr/lib/erlang/lib/common_test-*/priv/*.js; do
+  if [ -L "$link" ] && [ -e "$link" ]; then cp --remove-destination "$(readlink -f "$link")" "$link"; fi
+done
+
 mv "$tmp/usr/lib/erlang" "$tmp/erlang"
 [ -f "$tmp/usr/bin/rebar3" ] && mv "$tmp/usr/bin/rebar3" "$tmp/rebar3"
 [ -d "$tmp/usr/lib/elixir" ] && mv "$tmp/usr/lib/elixir" "$tmp/elixir"
