@@ -110,18 +110,22 @@ describeNetwork("the Erlang starter", () => {
             // On real machines, each node has its own copy of the release.
             RELX_OUT_FILE_PATH: mkdtempSync(join(home, "node-")),
           };
+          // Each of relx's commands writes vm.args again, and a node that is booting would read half of it.
+          const ofScripts = { ...own, RELX_OUT_FILE_PATH: mkdtempSync(join(home, "scripts-")) };
           const release = `${project}/_build/default/rel/${name}`;
           let process: OwnedProcess;
           const node = {
             own,
-            script: (lines: string, more = {}) => run(host, release, port + lines, { ...own, ...more }),
+            script: (lines: string, more = {}) => run(host, release, port + lines, { ...ofScripts, ...more }),
             eval: (code: string) =>
               node.script(`bin/${name} eval "$CODE"`, { CODE: code.replaceAll("\n", " ") }),
             async start() {
               const line = fromGuide("erlang", "foreground").replaceAll("billing", name);
               process = await start(host, project, `${port}exec ${line}`, own);
               const state = () =>
-                node.eval("{element(1, init:get_status()), length(nodes())}.").catch(String);
+                node
+                  .eval("{element(1, init:get_status()), length(nodes())}.")
+                  .catch((error) => `${error}\n${process.output}`);
               return () => expect.poll(state, SOON).toContain("{started, 1}");
             },
             async restart() {
