@@ -155,7 +155,9 @@ export function useMachines(): void {
   beforeEach(({ onTestFailed }) =>
     onTestFailed(async () => {
       for (const [node, { output }] of releases) process.stderr.write(`${node}\n${output.slice(-600)}\n`);
-      process.stderr.write((await bridgeLogs()).slice(-3000));
+      // Each attempt to reach a stopped node has a line, and those would crowd out the cause.
+      const lines = (await bridgeLogs()).split("\n").filter((line) => !line.includes('"cannot connect"'));
+      process.stderr.write(lines.slice(-150).join("\n"));
     }),
   );
   afterAll(async () => {
