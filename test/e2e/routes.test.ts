@@ -56,6 +56,8 @@ function routes({ otp }: Otp): void {
     await two.a.eval(`register(watcher, spawn(fun() -> Ref = monitor(process, {ledger, ${BRIDGE}}),
     receive {'DOWN', Ref, process, What, Why} -> persistent_term:put(down, {What, Why}) end end))`);
     await until(() => two.bridge.status().relations === 1, "the name is monitored");
+    // This call follows the monitor on the bridge's connection, so the exit cannot overtake the monitor.
+    expect(await call("ledger")).toBe(quoted(b2));
     await b2.eval("exit(global:whereis_name(ledger), shutdown)");
     await expect
       .poll(() => two.a.eval("persistent_term:get(down, none)"))
