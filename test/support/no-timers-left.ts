@@ -8,14 +8,18 @@ const { after } = systemClock;
 /**
  * These are weak, because some tests check that an object can be collected. Node.js holds a pending timer.
  */
-const handles: WeakRef<NodeJS.Timeout>[] = [];
+const handles = new Set<WeakRef<NodeJS.Timeout>>();
+/** Without this, a test that measures the heap would see our records as a leak. */
+const collected = new FinalizationRegistry<WeakRef<NodeJS.Timeout>>((weak) => handles.delete(weak));
 const pending = new Set<Timer>();
 
 for (const name of ["setTimeout", "setInterval"] as const)
   globalThis[name] = new Proxy(globals[name], {
     apply(start, _this, args) {
       const handle = start(...args);
-      handles.push(new WeakRef(handle));
+      const weak = new WeakRef(handle);
+      handles.add(weak);
+      collected.register(handle, weak);
       return handle;
     },
   });
