@@ -146,8 +146,7 @@ judge([], _, <<>>, Judge) ->
 judge([], Way, Bytes, Judge) ->
     case read(Bytes) of
         {ok, Term} ->
-            %% 75 is an atom by its number in one VM: OTP reads it, and no bridge forwards it
-            case binary:match(Bytes, <<75, 0>>) =:= nomatch andalso allowed(class(Term), Way, Judge) andalso is_plain(Term) andalso is_clear(Term) of
+            case allowed(class(Term), Way, Judge) andalso is_plain(Term) andalso is_clear(Term) andalso not numbers_atom(Term, Bytes) of
                 true -> 2;
                 false -> 0
             end;
@@ -184,6 +183,17 @@ judge([Last | More], Way, Bytes, Judge) ->
         [] when Bytes =:= <<>> -> 1;
         [] -> 4
     end.
+
+%% The tags 73 and 75 name an atom by its number in one VM. OTP reads them, and no bridge forwards them.
+%% 73 is also a common letter, so it counts only if the text of an atom is missing.
+numbers_atom(Term, Bytes) ->
+    Has = fun(Part) -> binary:match(Bytes, Part) =/= nomatch end,
+    Has(<<75, 0>>) orelse (Has(<<73>>) andalso not lists:all(Has, [atom_to_binary(Atom) || Atom <- atoms(Term), Atom =/= ''])).
+
+atoms([Head | Tail]) -> atoms(Head) ++ atoms(Tail);
+atoms(Tuple) when is_tuple(Tuple) -> atoms(tuple_to_list(Tuple));
+atoms(Map) when is_map(Map) -> atoms(maps:to_list(Map));
+atoms(Term) -> [Term || is_atom(Term)].
 
 same_leader(#judge{leader = Leader} = Judge, Outcome) ->
     case group_leader() =:= Leader orelse allowed(leader, pid, Judge) of
