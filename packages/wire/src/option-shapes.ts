@@ -91,7 +91,7 @@ function isAbsent(value: unknown, shape: OptionShape): boolean {
   if (value === undefined || value === null || value === false) return true;
   if (value !== "" && value !== 0) return false;
   if (typeof shape === "string") return shape === "function";
-  // An empty string in place of a list or a choice may be meant as a restriction.
+  // `topics: ""` may be meant to allow nothing, so it must not count as a missing list.
   return "oneOf" in shape ? shape.oneOf.includes(false) : !("listOf" in shape);
 }
 
@@ -113,7 +113,7 @@ function checkObject(
     if (value === undefined || Object.hasOwn(keys, key)) continue;
     const camelCase = key.replace(/[_-]([a-z])/g, (_, letter: string) => letter.toUpperCase());
     const guess = nearest(camelCase, Object.keys(keys));
-    // A program that converts the file's keys may leave the original beside its copy.
+    // `max_bytes` is harmless if `maxBytes` has the same value, as after a program has converted the keys.
     const matters = (meant: string): boolean =>
       meant === camelCase
         ? given[meant] !== value

@@ -1,7 +1,7 @@
 /** A peer can make up node names, so only the latest are kept. */
 const MAX_NODES = 20;
 
-/** Remembers why nodes could not get a mirror, so that the status can say so for as long as it lasts. */
+/** Remembers why each node could not get a mirror, so that `isthmus status` can show the reason. */
 export class UnmirroredNodes {
   /** The error code of each node, oldest first. */
   readonly #codes = new Map<string, string>();

@@ -80,8 +80,8 @@ export class BeamCalls {
   }
 
   /**
-   * The port at which the node would dial `peer`. Its epmd module knows that, also if it runs without epmd.
-   * @returns undefined if that module finds no port
+   * Asks the local node which port it would dial to reach another node. This also works without epmd.
+   * @returns undefined if the node finds no port
    * @throws IsthmusError
    */
   async portOf({ name, host }: NodeName): Promise<number | undefined> {

@@ -10,7 +10,10 @@ import { judged } from "./kinds.ts";
 
 /** A route is reported only after this delay, because nodes need a moment to connect and answer. */
 export const NOWHERE_MS = 5_000;
-/** A call that found no node counts against a stand-in for this long, so that rare calls keep an alert on. */
+/**
+ * After a call has found no node, we assume for this long that no other route can take such calls. With a
+ * shorter time, the alert would clear between infrequent calls.
+ */
 const STRANDED_SECONDS = 60;
 const MAX_NAMED = 8;
 const MAX_SENTENCES = 20;
