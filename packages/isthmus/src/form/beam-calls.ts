@@ -1,4 +1,4 @@
-import type { HiddenNode } from "@isthmus/core";
+import { charlist, type HiddenNode } from "@isthmus/core";
 import { Atom, atom, ExportFun, type Term, Tuple } from "@isthmus/etf";
 import { isIsthmusError, type NodeName } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
@@ -68,7 +68,7 @@ export class BeamCalls {
       this.#call(signal, ASK_MS, "init", "get_argument", [atom("connect_all")]),
       this.#call(signal, ASK_MS, "init", "get_argument", [atom("proto_dist")]),
     ]);
-    const release = Number(charlist(otp));
+    const release = Number(charlistText(otp));
     if (!Number.isInteger(release)) throw this.#unexpected("erlang:system_info/1");
     const off = (name: string): boolean => setting(kernel, name) === false;
     // Before OTP 25, this setting was the flag `-connect_all false`, which later releases still accept.
@@ -86,7 +86,7 @@ export class BeamCalls {
    */
   async portOf({ name, host }: NodeName): Promise<number | undefined> {
     const module = await this.#call(undefined, ASK_MS, "net_kernel", "epmd_module", []);
-    const args = [name, host].map((text) => Array.from(text, (character) => character.codePointAt(0)!));
+    const args = [charlist(name), charlist(host)];
     const answer = await this.#call(undefined, ASK_MS, String(module), "port_please", args);
     const [tag, port] = answer instanceof Tuple ? answer.elements : [];
     return tag === atom("port") ? Number(port) : undefined;
@@ -207,7 +207,7 @@ function setting(list: Term, name: string): Term | undefined {
   return pair instanceof Tuple ? pair.elements[1] : undefined;
 }
 
-function charlist(term: Term | undefined): string | undefined {
+function charlistText(term: Term | undefined): string | undefined {
   if (!Array.isArray(term)) return undefined;
   return (term as readonly Term[]).map((code) => String.fromCharCode(Number(code))).join("");
 }
@@ -218,7 +218,7 @@ function charlist(term: Term | undefined): string | undefined {
  */
 function flagValues(answer: Term): (string | undefined)[] {
   const uses = answer instanceof Tuple ? answer.elements[1] : undefined;
-  return Array.isArray(uses) ? (uses as Term[][]).flat().map(charlist) : [];
+  return Array.isArray(uses) ? (uses as Term[][]).flat().map(charlistText) : [];
 }
 
 /** @param carriers the values of `-proto_dist`, which is `inet_tcp` by default */
