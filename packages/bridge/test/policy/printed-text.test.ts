@@ -2,7 +2,7 @@
 // invalid byte, and the rest of the answer stays as it is.
 import { isUtf8 } from "node:buffer";
 import { atom, decode, encode, type Term } from "@isthmus/etf";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { RandomBytes } from "../../../../test/support/random-bytes.ts";
 import { compileUntrusted } from "../../src/plan/untrusted-clusters.ts";
 import { buildFailure, judgeAnswer, keepKindOfCrash } from "../../src/policy/answers.ts";
@@ -86,7 +86,7 @@ it.each([1, 256, -1, 2 ** 40])("an exit with a stack trace whose arity is %d cou
   expect(encode(cross(ofFunction))).toEqual(encode(termOf("{ref, exit, {ok, []}}")));
 });
 
-it("a server's exit reason cannot hide a stack trace by starting with a reference, as a result does", () => {
+describe("a server's exit reason", () => {
   const cleaned = (text: string, isUntrusted: boolean): Buffer => {
     const body = copied(termOf(text, { raw: RAW }));
     keepKindOfCrash(body, isUntrusted);
@@ -95,10 +95,17 @@ it("a server's exit reason cannot hide a stack trace by starting with a referenc
   const written = (text: string): Buffer => copied(termOf(text, { raw: RAW })).out.take();
   const stack = "[{ok, ok, 1, [{file, raw}]}]";
 
-  expect(cleaned(`{ref, ${stack}}`, true)).toEqual(written("{error, []}"));
-  expect(cleaned(`{ref, ${stack}}`, false)).toEqual(written(`{ref, ${stack}}`));
-  for (const harmless of ["{ref, [raw]}", `{ref, return, ${stack}}`])
-    expect(cleaned(harmless, true)).toEqual(written(harmless));
+  it.each([`{ref, ${stack}}`, stack])("%s counts as a crash only from an untrusted cluster", (reason) => {
+    expect(cleaned(reason, true)).toEqual(written("{error, []}"));
+    expect(cleaned(reason, false)).toEqual(written(reason));
+  });
+
+  it.each(["{ref, [raw]}", `{ref, return, ${stack}}`, "[]", "[{id, 1}, raw]"])(
+    "%s stays as it is",
+    (reason) => {
+      expect(cleaned(reason, true)).toEqual(written(reason));
+    },
+  );
 });
 
 it("a cluster that is not untrusted keeps its lines", () => {

@@ -64,7 +64,7 @@ describe("with an untrusted cluster", () => {
     ["untrusted_server routes[0].name", route({ name: "orders" })],
     ["no_effect routes[0].maxBytes", route({ maxBytes: 2_000_000 })],
     ["logout_topics groups[0].topics[0]", pubSub({ topics: ["*"], dispatchers: ["Phoenix.Channel.Server"] })],
-    ...["os", "My.Module", "__struct__", "error_info"].map((name) => [
+    ...["os", "My.Module", "__struct__", "error_info", "file"].map((name) => [
       "risky_atom clusters.partner.atoms[1]",
       { partner: { atoms: ["place", name] } },
     ]),
