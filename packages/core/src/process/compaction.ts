@@ -13,6 +13,8 @@ const DELAY_MS = 50;
 const VIEW_BYTES = 100;
 /** A term is not copied if that would free less than this share of its own size. */
 const TOLERATED_WASTE = 1 / 8;
+/** Programs put typed arrays such as `Float64Array` over a Buffer, which fails at any other offset. */
+const ALIGNMENT = 8;
 
 /** A queue whose terms may have to wait for a long time. */
 export interface CompactedQueue {
@@ -52,20 +54,25 @@ export function compacted(term: Term): Term {
     const { buffer } = bytes;
     if (!held.has(buffer)) heldBytes += buffer.byteLength;
     held.add(buffer);
-    ownBytes += bytes.length;
+    ownBytes = aligned(ownBytes) + bytes.length;
     views++;
     return bytes;
   });
   if (heldBytes - ownBytes <= (ownBytes + views * VIEW_BYTES) * TOLERATED_WASTE) return term;
 
-  const memory = Buffer.allocUnsafeSlow(ownBytes);
+  const memory = Buffer.alloc(ownBytes);
   ownMemory.add(memory.buffer);
   let end = 0;
   return replaceBinaries(term, (bytes) => {
-    memory.set(bytes, end);
-    end += bytes.length;
-    return memory.subarray(end - bytes.length, end);
+    const start = aligned(end);
+    end = start + bytes.length;
+    memory.set(bytes, start);
+    return memory.subarray(start, end);
   });
+}
+
+function aligned(offset: number): number {
+  return Math.ceil(offset / ALIGNMENT) * ALIGNMENT;
 }
 
 /** Whether `memory` belongs to a term that {@link compacted} has copied. */

@@ -37,6 +37,14 @@ it("a term of any depth is copied once", () => {
   expect(copy.buffer.byteLength).toBe(100);
 });
 
+it("each compacted binary can back a typed array, as a copy from Buffer.from can", () => {
+  const chunk = Buffer.alloc(65_536, 1);
+  const binaries = compacted([5, 16, 3, 1536, 0, 8].map((size) => chunk.subarray(1, 1 + size)));
+
+  expect(binaries.map(({ byteOffset }) => byteOffset % 8)).toEqual([0, 0, 0, 0, 0, 0]);
+  expect(binaries.map(({ length }) => length)).toEqual([5, 16, 3, 1536, 0, 8]);
+});
+
 it("a group's name holds only its own bytes", () => {
   expect(heldBy(groupOf(groupKey(tuple(NOTE))).name)).toBe(100);
 });
