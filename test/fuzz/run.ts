@@ -180,7 +180,7 @@ export class Fuzzer {
       const paragraphs: string[] = [];
       for (const { what, count, example, frame = "", body = "", came } of failures) {
         const term = body === "" ? "" : await reader.read(body);
-        const lines = [`${count} times: ${what}`, JSON.stringify(example), frame, term];
+        const lines = [`${count} times: ${what}`, example ? JSON.stringify(example) : "", frame, term];
         if (came !== undefined) lines.push(`The judge received ${came}`);
         paragraphs.push(lines.map((line) => line.slice(0, SHOWN)).join("\n    "));
       }
