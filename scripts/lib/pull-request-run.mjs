@@ -1,7 +1,7 @@
 // Repeats what .github/workflows/check.yml runs. All other runs have root and three releases of OTP, so they
 // would not notice a test that needs more than a contributor has.
 import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { canInstall, installDebianPackages } from "./ensure-debian-packages.mjs";
 import { buildOtp } from "./ensure-otp.mjs";
@@ -32,7 +32,8 @@ export async function repeatPullRequestRun() {
     if (!isPrepared) throw new StepFailed("The run of a pull request could not be prepared.");
 
     let hasFailed = false;
-    for (const PATH of [process.env.PATH, [join(newest, "bin"), process.env.PATH].join(delimiter)]) {
+    for (const folders of [sharedPath(), [join(newest, "bin"), ...sharedPath()]]) {
+      const PATH = folders.join(delimiter);
       // npm's variables would point to root's cache and configuration, which other users cannot open.
       const options = { cwd: checkout, env: { ...testEnvironment(), HOME: home, PATH } };
       const { status } = await run("setpriv", [...AS_NOBODY, "npm", "test", "--", "--portable"], options);
@@ -42,4 +43,12 @@ export async function repeatPullRequestRun() {
   } finally {
     rmSync(home, { recursive: true, force: true });
   }
+}
+
+/**
+ * A shell that cannot search a folder in its PATH reports a missing program as "Permission denied".
+ * @returns {string[]} the folders in PATH that are outside root's home folder
+ */
+function sharedPath() {
+  return (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(`${homedir()}/`));
 }
