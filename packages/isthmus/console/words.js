@@ -1,6 +1,6 @@
 // Writes rates, names and other parts of /status for people. The console and the CLI share it.
 
-/** @import { BridgeStatus, GroupStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
+/** @import { BridgeStatus, ClusterStatus, GroupStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
 /** @import { Exported, Overview, Problem } from "./overview.js" */
 
 /** Identifies an exported function or name. @param {Pick<TargetStatus, "from" | "to" | "name">} exported */
@@ -23,6 +23,12 @@ export function routeNodes(targets) {
   }
   return [...routes.values()];
 }
+
+/**
+ * The connected nodes without other bridges, which stay connected when the whole cluster is lost.
+ * @param {ClusterStatus} cluster
+ */
+export const ownNodes = ({ connected }) => connected.filter(({ isBridge }) => !isBridge);
 
 /** @param {number} value */
 const rounded = (value) => (value >= 10 || value === 0 ? String(Math.round(value)) : value.toFixed(1));

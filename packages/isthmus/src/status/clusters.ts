@@ -4,7 +4,7 @@
 import type { BridgeStatus, ClusterStatus } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
 import type { Problem } from "../../console/overview.js";
-import { firstFew, keyOf, routeNodes, sharedGroups } from "../../console/words.js";
+import { firstFew, keyOf, ownNodes, routeNodes, sharedGroups } from "../../console/words.js";
 import { type Code, judged } from "./kinds.ts";
 import { standIns, subjectOf } from "./routes.ts";
 
@@ -28,8 +28,9 @@ const TRUNK_FAILURES: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /** A cluster of clients may be empty, but one at another site always has that site's bridge. */
-export function isUnreachable({ clients, port, connected }: ClusterStatus): boolean {
-  return !(clients && port !== undefined) && connected.every(({ silent }) => silent);
+export function isUnreachable(cluster: ClusterStatus): boolean {
+  const { clients, port } = cluster;
+  return !(clients && port !== undefined) && ownNodes(cluster).every(({ silent }) => silent);
 }
 
 /**
@@ -149,7 +150,7 @@ function lostCallers(
   if (routes.length === 0) return [];
 
   const isRunning =
-    cluster.connected.length > 0 ||
+    ownNodes(cluster).length > 0 ||
     failuresOf(cluster).some((node) => !hasStopped(node)) ||
     bridge.sites.some(
       ({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code),
@@ -190,7 +191,8 @@ function hasStopped({ error, systemError }: DialedNode): boolean {
 }
 
 function reasonOf(cluster: ClusterStatus): string {
-  const { id, site, connected, topologies } = cluster;
+  const { id, site, topologies } = cluster;
+  const connected = ownNodes(cluster);
   if (site !== undefined)
     return connected.length > 0
       ? `The site ${site}, which has ${id}, does not answer.`

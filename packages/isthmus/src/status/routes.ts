@@ -4,7 +4,7 @@ import type { BridgeStatus, RouteNameStatus } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
 import { registeredName, writtenName } from "@isthmus/wire";
 import type { Exported, Problem } from "../../console/overview.js";
-import { counted, firstFew, keyOf, modulesOf, routeNodes } from "../../console/words.js";
+import { counted, firstFew, keyOf, modulesOf, ownNodes, routeNodes } from "../../console/words.js";
 import { manyOf } from "./causes.ts";
 import { judged } from "./kinds.ts";
 
@@ -60,13 +60,15 @@ export function routeProblems(
 ): Problem[] {
   const served = new Set(standIns(bridge).map(({ from, name }) => `${from} ${name}`));
   const factsOf = (route: Unserved) => {
-    const { clients, connected, port } = bridge.clusters.find(({ id }) => id === route.to) ?? {};
+    const cluster = bridge.clusters.find(({ id }) => id === route.to);
+    const { clients, port } = cluster ?? {};
+    const isEmpty = cluster !== undefined && ownNodes(cluster).length === 0;
     const hasStandIn = served.has(`${route.from} ${route.name}`) || elsewhere.has(keyOf(route));
     // A function may be listed before it is deployed. If anybody calls it at this site, the failures show.
     const mayBeNew = route.why === "no_function" && port !== undefined;
     return {
       isDown: !hasStandIn && !clients && !mayBeNew && !bridge.pool?.held,
-      isIdle: clients === true && (port === undefined ? route.why === "no_process" : connected?.length === 0),
+      isIdle: clients === true && (port === undefined ? route.why === "no_process" : isEmpty),
       hasStandIn,
     };
   };

@@ -5,7 +5,9 @@
 import { raise } from "@isthmus/core";
 import { parseTerm } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
+import { BRIDGE_FLAGS } from "../../../bridge/src/connections/membership.ts";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { Metrics } from "../../src/admin/metrics.ts";
 import { changed, FUNCTIONS, PUB_SUB, type Scene, startScene, unreachable } from "./scene.ts";
 
 const COUPON = "#{'__struct__' => 'Elixir.Shop.Coupon'}";
@@ -282,6 +284,23 @@ describe("a cluster that cannot be reached", () => {
     await using scene = await startScene();
     scene.edit = edit;
     scene.expectShown(level, named, /shop cannot call api:f0/);
+  });
+
+  it("shows although discovery has found another bridge there, which still answers", async () => {
+    await using scene = await startHealthy();
+    await scene.clusters.raw("shop", "other_bridge", { flags: BRIDGE_FLAGS });
+    await scene.clusters.node("shop1").close();
+    await scene.during(6);
+
+    expect(scene.status().bridge.clusters[0].connected).toMatchObject([{ node: "other_bridge@shop" }]);
+    scene.expectShown("warning", /connected to no node of shop/, /shop cannot call api:f0/);
+
+    const metrics = new Metrics();
+    const text = await metrics.collect(scene.status(), { ready: true, state: "running", reasons: [] });
+    metrics.close();
+    expect(text).toContain('isthmus_cluster_connections{cluster="shop",kind="hidden"} 0');
+    expect(text).not.toContain("other_bridge");
+    expect(text).toMatch(/^isthmus_route_served\{from="shop".* 0$/m);
   });
 
   it("is one entry that leads with the reason, and lists all that depends on it", async () => {
