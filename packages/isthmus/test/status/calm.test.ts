@@ -2,6 +2,7 @@
 // and their summary must state only what the bridge has seen.
 import { describe, expect, it } from "vitest";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { RouteRates } from "../../console/routes.js";
 import { stateOf } from "../../console/words.js";
 import { changed, FUNCTIONS, type Scene, startScene } from "./scene.ts";
 
@@ -55,6 +56,19 @@ describe("no alarm comes from", () => {
     await calmlyDuring(scene, 60, (at) => scene.call(0, { timeoutMs: isCancelled(scene, at) ? 100 : 5000 }));
     expect(scene.overview().problems).toMatchObject([{ level: "notice", code: "calls_cancelled" }]);
     expectEverywhere(scene, /100 % succeeded. Callers cancelled \d+ other calls/);
+  });
+
+  it("cancelled calls, although a route's row does not count them as successes", async () => {
+    await using scene = await startScene();
+    scene.work.fill(scene.takes(250));
+    await calmlyDuring(scene, 4, () => scene.call(0));
+    const rates = new RouteRates();
+    rates.next(scene.overview(), 0);
+
+    scene.work.fill(scene.takes(400));
+    await calmlyDuring(scene, 8, (at) => scene.call(0, { timeoutMs: at % 4 < 3 ? 100 : 5000 }));
+    const [{ figures }] = rates.next(scene.overview(), 8000);
+    expect(figures).toMatchObject({ calls: 2, failures: 0, success: 0.25 });
   });
 
   it("clients that scale to zero, even if they serve a name", async () => {
