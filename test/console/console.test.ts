@@ -132,6 +132,18 @@ it("asks once a minute in a hidden tab, whose title says when the bridge does no
   await page.close();
 });
 
+it("says that it is out of date if a bridge of 0.9.0 answers, as after a rollback", async () => {
+  const { page } = await open({ viewport: LAPTOP });
+  await page.route("**/console.json", async (route) => {
+    const { ended: _, evidence: __, ...overview } = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...overview, version: "0.9.0" } });
+  });
+
+  await expect.poll(() => page.title()).toBe("Out of date · Isthmus");
+  expect(await page.locator("#stale").textContent()).toMatch(/bridge, which runs 0\.9\.0\. Reload/);
+  await page.context().close();
+});
+
 it("shows hostile names as text, on a telephone without scrolling sideways", async () => {
   const { page, complaints } = await open({ viewport: PHONE, colorScheme: "dark", deviceScaleFactor: 2 });
   // a stream that carried a single late message has no rate
