@@ -28,9 +28,12 @@ const TRUNK_FAILURES: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /** A cluster of clients may be empty, but one at another site always has that site's bridge. */
+export function mayBeEmpty({ clients, port }: ClusterStatus): boolean {
+  return clients === true && port !== undefined;
+}
+
 export function isUnreachable(cluster: ClusterStatus): boolean {
-  const { clients, port } = cluster;
-  return !(clients && port !== undefined) && ownNodes(cluster).every(({ silent }) => silent);
+  return !mayBeEmpty(cluster) && ownNodes(cluster).every(({ silent }) => silent);
 }
 
 /**
