@@ -25,7 +25,8 @@ export function routeNodes(targets) {
 }
 
 /**
- * The connected nodes without other bridges, which stay connected when the whole cluster is lost.
+ * The cluster's connected nodes. Other bridges do not count, because they can stay connected while every
+ * node of the cluster is down.
  * @param {ClusterStatus} cluster
  */
 export const ownNodes = ({ connected }) => connected.filter(({ isBridge }) => !isBridge);

@@ -13,7 +13,7 @@ const DELAY_MS = 50;
 const VIEW_BYTES = 100;
 /** A term is not copied if that would free less than this share of its own size. */
 const TOLERATED_WASTE = 1 / 8;
-/** Programs put typed arrays such as `Float64Array` over a Buffer, which fails at any other offset. */
+/** A program can read a Buffer as a `Float64Array` only if the Buffer starts at a multiple of 8 bytes. */
 const ALIGNMENT = 8;
 
 /** A queue whose terms may have to wait for a long time. */
