@@ -3,7 +3,7 @@ defmodule Isthmus.CallsTest do
   use ExUnit.Case
 
   setup do
-    Process.register(self(), :telemetry_test)
+    :telemetry.report_to(self())
     start_supervised!(%{id: :pg, start: {:pg, :start_link, [:isthmus]}})
     list([{:isthmus, :precise}, {:module, :erlang}, {:isthmus, :function, :erlang, :hd, 1}])
   end

@@ -11,7 +11,7 @@ defmodule Isthmus.PoolTest do
   @exit [:isthmus, :worker, :program, :exit]
 
   setup do
-    Process.register(self(), :telemetry_test)
+    :telemetry.report_to(self())
     prepare()
   end
 

@@ -10,8 +10,11 @@ ExUnit.start(
 
 # Stands in for the library, and reports to the running test.
 defmodule :telemetry do
+  # A registered name would not do, because ExUnit can start a test before the process of the last one has exited.
+  def report_to(test), do: :persistent_term.put(__MODULE__, test)
+
   def execute(event, measurements, metadata) do
-    if test = Process.whereis(:telemetry_test), do: send(test, {event, measurements, metadata})
+    if test = :persistent_term.get(__MODULE__, nil), do: send(test, {event, measurements, metadata})
     :ok
   end
 end
