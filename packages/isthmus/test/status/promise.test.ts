@@ -294,6 +294,8 @@ describe("a cluster that cannot be reached", () => {
 
     expect(scene.status().bridge.clusters[0].connected).toMatchObject([{ node: "other_bridge@shop" }]);
     scene.expectShown("warning", /connected to no node of shop/, /shop cannot call api:f0/);
+    expect(scene.screens().top).toContain("shop 0 nodes");
+    expect(scene.screens()["status of a pool"]).toContain("shop 0,");
 
     const metrics = new Metrics();
     const text = await metrics.collect(scene.status(), { ready: true, state: "running", reasons: [] });
