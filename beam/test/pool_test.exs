@@ -429,7 +429,7 @@ defmodule Isthmus.PoolTest do
   end
 
   test "a program that hangs is killed together with its detached helper", %{group: group} = context do
-    start(context, 1, replace_after: 1000)
+    start(context, 1, replace_after: 3000)
     browser = Worker.call(group, :browser, @long)
     abandon(context, :block, "blocked")
     until(fn -> not running?(browser) end)

@@ -23,6 +23,7 @@ defmodule Programs do
   import ExUnit.Callbacks
 
   @program Path.expand("../../packages/client/test/programs/pool.mjs", __DIR__)
+  @until_ms 60_000
 
   def path, do: @program
 
@@ -62,10 +63,16 @@ defmodule Programs do
     state != "" and not String.starts_with?(state, "Z")
   end
 
-  def until(check) do
+  @doc "Returns the first result of `check` that is neither `nil` nor `false`, and fails after a minute."
+  def until(check), do: until(check, System.monotonic_time(:millisecond) + @until_ms)
+
+  defp until(check, deadline) do
     with waiting when waiting in [nil, false] <- check.() do
+      if System.monotonic_time(:millisecond) > deadline,
+        do: ExUnit.Assertions.flunk("#{inspect(check)} was still #{inspect(waiting)} after #{@until_ms} ms")
+
       Process.sleep(10)
-      until(check)
+      until(check, deadline)
     end
   end
 end

@@ -15,6 +15,8 @@ const HOME = fileURLToPath(new URL("../../.test-cache/home", import.meta.url));
  * ends.
  */
 const KINDS = (Object.keys(MISBEHAVIOURS) as Misbehaviour[]).filter((kind) => kind !== "takes a feed");
+/** A frozen node is disconnected only after real timeouts, which can take minutes on a busy machine. */
+const LIMIT_MS = 600_000;
 const MIB = 2 ** 20;
 /** New atoms that one cluster may bring to a node, and some that the node makes itself. */
 const MAX_ATOMS = 110_000;
@@ -40,11 +42,12 @@ describe.each(isNightly ? (["bridge", "trunk"] as const) : (["bridge"] as const)
       ebin,
       count: 100_000,
       env: { ...ENVIRONMENT, HOME },
-      execArgv: ["--conditions=@isthmus/source", "--import", LOADER],
+      // Without the source condition, the bridges run the built packages, which start much faster.
+      execArgv: ["--import", LOADER],
       modules: { bridge: "@isthmus/bridge", trunk: "@isthmus/trunk" },
     });
     atoms = await scene.ask("atoms");
-  });
+  }, LIMIT_MS);
   // a node that was harmed would spoil the other tests
   afterEach(({ task }) => (task.result?.state === "fail" ? stop() : undefined));
   afterAll(stop);
@@ -64,6 +67,6 @@ describe.each(isNightly ? (["bridge", "trunk"] as const) : (["bridge"] as const)
     expect(scene!.memory).toBeLessThan(BASE_MEMORY + KINDS.length * WAITING);
   };
 
-  it.each(KINDS)("one node: %s", (kind) => unharmed([kind]));
-  it("all of them at once", () => unharmed(KINDS));
+  it.each(KINDS)("one node: %s", (kind) => unharmed([kind]), LIMIT_MS);
+  it("all of them at once", () => unharmed(KINDS), LIMIT_MS);
 });

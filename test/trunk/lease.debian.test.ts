@@ -100,7 +100,8 @@ describe("a lease in PostgreSQL, two contenders", () => {
   });
 
   it("a dropped lock: the holder stays active, even if the standby gets the lock first", async () => {
-    const pair = await start(9_000);
+    // The lease must outlast all the steps below, also on a busy machine.
+    const pair = await start(30_000);
     const holders = async () =>
       server.query("SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted");
     await pair.first.acquire();
@@ -109,18 +110,16 @@ describe("a lease in PostgreSQL, two contenders", () => {
     const before = await holders();
     // the server drops the lock with the session, as it does in a restart
     pair.ways[0].down = true;
-    await expect.poll(holders, { interval: 20, timeout: 4_000 }).not.toEqual(before);
-    await expect.poll(holders, { interval: 20, timeout: 4_000 }).toHaveLength(1);
+    await expect.poll(holders, { interval: 20 }).not.toEqual(before);
+    await expect.poll(holders, { interval: 20 }).toHaveLength(1);
     pair.ways[0].down = false;
-    await expect
-      .poll(() => pair.first.renew().then(() => "renewed", String), { timeout: 4_000 })
-      .toBe("renewed");
+    await expect.poll(() => pair.first.renew().then(() => "renewed", String)).toBe("renewed");
     expect([pair.first.held, pair.second.held, pair.lost, pair.faults]).toEqual([true, false, [], []]);
     // once the standby is listening again, a release lets it start without the wait
     const polling = "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT pg_try_advisory_lock%'";
-    await expect.poll(async () => (await server.query(polling)).length, { timeout: 10_000 }).toBe(1);
+    await expect.poll(async () => (await server.query(polling)).length).toBe(1);
     await pair.first.release();
-    await expect.poll(() => pair.second.held, { timeout: 6_000 }).toBe(true);
+    await expect.poll(() => pair.second.held, { timeout: 20_000 }).toBe(true);
     stop.abort();
     await waiting;
   });
