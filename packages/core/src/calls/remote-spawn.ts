@@ -2,6 +2,7 @@ import { type Atom, atom, Pid, type Reference, type Term } from "@isthmus/etf";
 import { coreError } from "../errors.ts";
 import { nameAtom, toAtom } from "../process/address.ts";
 import { describe } from "../process/error-text.ts";
+import { ExitReason } from "../process/exit-reason.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 import type { Down } from "../process/process.ts";
 import type { Runtime } from "../process/runtime.ts";
@@ -9,11 +10,16 @@ import { type CallOptions, PendingCall } from "./gen-call.ts";
 
 const LINK = atom("link");
 const MONITOR = atom("monitor");
+const ABANDONED = atom("abandoned");
 const LINK_FLAG = 1;
 
 /** Whether to link to or monitor a process that `ProcessTable.spawnOn` starts. */
 export interface RemoteSpawnOptions extends CallOptions {
-  /** Links the new process to the calling process, before the new process starts to run. @default false */
+  /**
+   * Links the new process to the calling process, before the new process starts to run. If the call times out
+   * or is aborted, a process that starts anyway gets the exit signal `abandoned`.
+   * @default false
+   */
   readonly link?: boolean;
   /**
    * Monitors the new process from its start. With `true`, the calling process gets a `'DOWN'` message when
@@ -32,8 +38,9 @@ export interface RemoteProcess {
 
 /**
  * Spawns `module:name(args)` on `node` on behalf of `process`, like `erlang:spawn_request/5`. The new process
- * inherits the group leader of `process`. If the reply arrives after a timeout, the new process keeps
- * running, without a link or monitor.
+ * inherits the group leader of `process`. If the reply comes too late, a linked process gets an exit signal,
+ * as on a BEAM. Its reason is `abandoned` if the call timed out or was aborted, and otherwise the exit reason
+ * of `process`. A process without a link keeps running.
  *
  * See `ProcessTable.spawnOn` for the errors.
  */
@@ -53,7 +60,14 @@ export function spawnOn(
     const wanted = [...(link ? [LINK] : []), ...(monitor === undefined ? [] : [MONITOR])];
     const ref = runtime.registry.references.next();
     const { pid: from, groupLeader } = process;
-    const call = new PendingCall(process, runtime, options, what, on, reject);
+    let isAbandoned = false;
+    const call = new PendingCall(process, runtime, options, what, on, (error) => {
+      isAbandoned = process.alive;
+      reject(error);
+    });
+    // The call has already failed, and the new process would run until its exit signal arrived.
+    if (link && !process.alive) return;
+
     call.isUnconfirmed = true;
     const replied = (flags: number, result: Pid | Atom): void => {
       const late = !call.settle();
@@ -63,7 +77,8 @@ export function spawnOn(
       }
       if (late || !process.alive) {
         if (monitor !== undefined) runtime.outbound.demonitor(from, result, on, ref);
-        if ((flags & LINK_FLAG) !== 0) runtime.outbound.unlink(1, from, result, () => undefined);
+        const reason = isAbandoned ? ABANDONED : (process.exitReason ?? ABANDONED);
+        if ((flags & LINK_FLAG) !== 0) runtime.outbound.exit(from, result, new ExitReason(reason));
         return;
       }
       if ((flags & LINK_FLAG) !== 0) process.links.linkArrived(result);

@@ -2,7 +2,7 @@ import { atom, inspectTerm, Pid, type Term, type Tuple, tuple } from "@isthmus/e
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { eachOtp } from "../../../../test/support/peers.ts";
 import type { ProcessTable } from "../../src/calls/process-table.ts";
-import type { Down } from "../../src/process/process.ts";
+import type { Down, Process } from "../../src/process/process.ts";
 import { BEAM, type BeamPair, JS, startBeamPair } from "./beam-pair.ts";
 
 eachOtp("a BEAM and we", ({ otp, release }) => {
@@ -97,6 +97,39 @@ eachOtp("a BEAM and we", ({ otp, release }) => {
       expect(exit!.elements).toEqual([atom("EXIT"), pid, atom("stop")]);
       expect(down!.elements).toEqual([atom("DOWN"), monitor, atom("process"), pid, atom("stop")]);
       parent.exit();
+    });
+
+    // These are the reasons that a BEAM sends after `spawn_request_abandon/1` and after an exit.
+    it.each([
+      { aborts: true, exit: undefined, reason: "abandoned" },
+      { aborts: true, exit: "normal", reason: "abandoned" },
+      { aborts: false, exit: "gone", reason: "gone" },
+    ])("get an exit signal if the reply to a linked spawn is late: %j", async ({ aborts, exit, reason }) => {
+      // Only a trace reports the exit reason of a process that nobody has had time to monitor.
+      await erl(`persistent_term:put(ended, running), erlang:trace(new_processes, true, [procs, {tracer, spawn(fun() ->
+        receive {trace, Pid, spawned, _, {timer, sleep, _}} -> ok end,
+        receive {trace, Pid, exit, Reason} -> erlang:trace(all, false, [all]), persistent_term:put(ended, Reason) end
+      end)}])`);
+      const parent = table.spawn();
+      const abort = new AbortController();
+      const options = { as: parent, link: true, signal: abort.signal };
+      const spawned = table.spawnOn(BEAM, "timer", "sleep", [atom("infinity")], options);
+      if (aborts) abort.abort();
+      if (exit !== undefined) parent.exit(atom(exit));
+
+      await expect(spawned).rejects.toThrow();
+      await expect.poll(() => erl("persistent_term:get(ended)"), { timeout: 10_000 }).toBe(reason);
+    });
+
+    it("are not started with a link to a parent that has exited", async () => {
+      const [parent, watcher] = [table.spawn(), table.spawn()];
+      parent.exit();
+      const send = (text: string, as: Process) =>
+        table.spawnOn(BEAM, "erlang", "send", [watcher.pid, atom(text)], { as, link: true });
+      await expect(send("orphan", parent)).rejects.toMatchObject({ code: "PROCESS_DEAD" });
+      await send("child", watcher);
+      expect(await watcher.receive({ timeoutMs: 5000 })).toBe(atom("child"));
+      watcher.exit();
     });
 
     it("exit with undef when the function does not exist", async () => {
