@@ -107,7 +107,7 @@ eachOtp("a BEAM and we", ({ otp, release }) => {
     ])("get an exit signal if the reply to a linked spawn is late: %j", async ({ aborts, exit, reason }) => {
       // Only a trace reports the exit reason of a process that nobody has had time to monitor.
       await erl(`persistent_term:put(ended, running), erlang:trace(new_processes, true, [procs, {tracer, spawn(fun() ->
-        receive {trace, Pid, spawned, _, {timer, sleep, _}} -> ok end,
+        receive {trace, Pid, spawned, _, {erts_internal, dist_spawn_init, [{timer, sleep, _} | _]}} -> ok end,
         receive {trace, Pid, exit, Reason} -> erlang:trace(all, false, [all]), persistent_term:put(ended, Reason) end
       end)}])`);
       const parent = table.spawn();
