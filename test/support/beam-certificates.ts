@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NodeTls } from "@isthmus/core";
+import { waitForExpiry } from "./certificates.ts";
 
 /** A certificate for 127.0.0.1 and the authority that signed it, for both ends of a connection. */
 export interface Certificates {
@@ -26,7 +27,10 @@ export function makeCertificates({ isAuthorityExpired = false } = {}): Certifica
   openssl(
     "x509 -req -in node.csr -CA ca.pem -CAkey ca.key -CAcreateserial -out node.pem -days 2 -extfile ext",
   );
-  if (isAuthorityExpired) openssl("x509 -in ca.pem -signkey ca.key -days -1 -out ca.pem");
+  if (isAuthorityExpired) {
+    openssl("x509 -in ca.pem -signkey ca.key -days 0 -out ca.pem");
+    waitForExpiry();
+  }
 
   const options = `{certfile,"${folder}/node.pem"},{keyfile,"${folder}/node.key"},{cacertfile,"${folder}/ca.pem"},{verify,verify_peer}`;
   writeFileSync(

@@ -11,6 +11,15 @@ export interface Certificate {
   readonly key: string;
 }
 
+/**
+ * Waits until the certificates that were just made for 0 days have expired. OpenSSL 3.6 refuses a negative
+ * number of days, and 3.0 cannot be given a date. A certificate is valid through its last second.
+ */
+export function waitForExpiry(): void {
+  const expired = (Math.floor(Date.now() / 1000) + 1) * 1000 + 20;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, expired - Date.now());
+}
+
 /** A folder with certificates made by openssl, for one test file. */
 export class Certificates {
   readonly folder = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
@@ -41,7 +50,7 @@ export class Certificates {
     return read(files);
   }
 
-  /** The same CA with another validity period. With -1 days, it has expired. */
+  /** The same CA with another validity period. With 0 days, it has expired. */
   renew({ certFile, keyFile }: Certificate, days: number): Certificate {
     const renewed = `${certFile}.${days}`;
     this.#openssl(["x509", "-in", certFile, "-signkey", keyFile, "-days", String(days), "-out", renewed]);
@@ -59,17 +68,21 @@ export class Certificates {
   }
 
   /** A certificate for the given `subjectAltName`, such as `DNS:localhost,IP:127.0.0.1`. */
-  certificate(name: string, authority: Certificate, subjectAltName: string, days = 2): Certificate {
+  certificate(
+    name: string,
+    authority: Certificate,
+    subjectAltName: string,
+    days = 2,
+    { extension = "", rsaBits }: { extension?: string; rsaBits?: number } = {},
+  ): Certificate {
     const files = this.#files(name);
     const request = join(this.folder, `${name}.csr`);
     const extensions = join(this.folder, `${name}.ext`);
-    writeFileSync(extensions, `subjectAltName=${subjectAltName}\nbasicConstraints=CA:FALSE\n`);
+    writeFileSync(extensions, `subjectAltName=${subjectAltName}\nbasicConstraints=CA:FALSE\n${extension}\n`);
     this.#openssl([
       "req",
       "-newkey",
-      "ec",
-      "-pkeyopt",
-      "ec_paramgen_curve:prime256v1",
+      ...(rsaBits === undefined ? ["ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"] : [`rsa:${rsaBits}`]),
       "-nodes",
       "-keyout",
       files.keyFile,
@@ -135,6 +148,7 @@ export class Certificates {
   #openssl(args: readonly string[]): void {
     const { status, stderr, error } = spawnSync("openssl", args, { encoding: "utf8" });
     if (status !== 0) throw new Error(`These tests need openssl. It says: ${error?.message ?? stderr}`);
+    if (args.join(" ").includes("-days 0 ")) waitForExpiry();
   }
 }
 

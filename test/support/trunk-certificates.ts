@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { waitForExpiry } from "./certificates.ts";
 
 /** PEM of a certificate, its key, and the authority that signed it. */
 export interface SiteCertificate {
@@ -24,13 +25,14 @@ export function makeCertificates(...names: readonly string[]): SiteCertificate[]
   try {
     openssl(`req -x509 ${key} -keyout ca.key -out ca.pem -days 2 -subj /CN=authority`);
     return names.map((name) => {
-      const days = name === "expired" ? -1 : 2;
+      const days = name === "expired" ? 0 : 2;
       const address = /^[\d.]+$/.test(name) ? `,IP:${name}` : "";
       writeFileSync(join(folder, "ext"), `subjectAltName=DNS:${name}${address}\n`);
       openssl(`req ${key} -keyout one.key -out one.csr -subj /O=test`);
       openssl(
         `x509 -req -in one.csr -CA ca.pem -CAkey ca.key -CAcreateserial -out one.pem -days ${days} -extfile ext`,
       );
+      if (days === 0) waitForExpiry();
       return { cert: read("one.pem"), key: read("one.key"), ca: read("ca.pem") };
     });
   } finally {

@@ -145,7 +145,7 @@ describe("the API's certificate", () => {
 
   it("that has expired is refused", async () => {
     const { certificates, authority } = bench();
-    const api = await shop(certificates.certificate("old", authority, "IP:127.0.0.1", -1));
+    const api = await shop(certificates.certificate("old", authority, "IP:127.0.0.1", 0));
     expect(await answered(bench().start(api))).toBe("HTTP_FAILED");
     expect(api.seen).toEqual([]);
   });
