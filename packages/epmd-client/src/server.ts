@@ -310,18 +310,23 @@ function listenFailed(address: string, port: number, reason: string, cause?: unk
 
 const LOOPBACK = ["127.0.0.1", "::1"];
 
-/**
- * Adds the loopback addresses to `wanted`, and drops addresses that a wildcard already covers.
- * @throws IsthmusError `EPMD_OPTIONS_INVALID`
- */
-function withLoopback(wanted: readonly string[]): string[] {
-  const invalid = wanted.find((address) => isIP(address) === 0);
+/** @throws IsthmusError `EPMD_OPTIONS_INVALID` */
+function checkAddresses(addresses: readonly string[]): void {
+  const invalid = addresses.find((address) => isIP(address) === 0);
   if (invalid !== undefined) {
     throw epmdError(
       "EPMD_OPTIONS_INVALID",
       `${JSON.stringify(invalid)} is not an IP address. The epmd server can listen only on IP addresses, such as 10.0.0.5.`,
     );
   }
+}
+
+/**
+ * Adds the loopback addresses to `wanted`, and drops addresses that a wildcard already covers.
+ * @throws IsthmusError `EPMD_OPTIONS_INVALID`
+ */
+function withLoopback(wanted: readonly string[]): string[] {
+  checkAddresses(wanted);
   return [...new Set([...LOOPBACK, ...wanted])].filter((address) => {
     const wildcard = isIPv6(address) ? "::" : "0.0.0.0";
     return address === wildcard || !wanted.includes(wildcard);
@@ -330,7 +335,7 @@ function withLoopback(wanted: readonly string[]): string[] {
 
 /** How many times to look for a port that is free on all addresses when `port` is 0. */
 const FREE_PORT_ATTEMPTS = 20;
-const ENSURE_ATTEMPTS = 3;
+const ENSURE_ATTEMPTS = 4;
 
 /**
  * Starts an epmd in this process. BEAM nodes register with it and find each other through it.
@@ -347,6 +352,21 @@ const ENSURE_ATTEMPTS = 3;
  * `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
+  const { port, addresses } = checkedEndpoint(options);
+  const server = new EmbeddedEpmd(options);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await server.listen(addresses, port);
+      return server;
+    } catch (error) {
+      const again = port === 0 && attempt < FREE_PORT_ATTEMPTS;
+      if (!(again && isIsthmusError(error) && error.code === "EPMD_PORT_IN_USE")) throw error;
+    }
+  }
+}
+
+/** Checks the options, and returns where the server is to listen. */
+function checkedEndpoint(options: EpmdServerOptions): { port: number; addresses: readonly string[] } {
   const environment = epmdEnvironment();
   // Passing the default port in place of the options has always worked.
   if ((options as unknown) !== environment.port) {
@@ -361,17 +381,9 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
   }
 
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
-  const wanted = options.addresses ?? environment.addresses;
-  const server = new EmbeddedEpmd(options);
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await server.listen(wanted, port);
-      return server;
-    } catch (error) {
-      const again = port === 0 && attempt < FREE_PORT_ATTEMPTS;
-      if (!(again && isIsthmusError(error) && error.code === "EPMD_PORT_IN_USE")) throw error;
-    }
-  }
+  const addresses = options.addresses ?? environment.addresses;
+  checkAddresses(addresses);
+  return { port, addresses };
 }
 
 /**
@@ -381,25 +393,31 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
  * {@link startEpmdServer}
  */
 export async function ensureEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer | undefined> {
+  const { port } = checkedEndpoint(options);
+  if (port === 0) return await startEpmdServer(options);
+
   for (let attempt = 1; ; attempt++) {
+    // Ask first, because macOS and Windows would let us listen on loopback, and so hide a running epmd.
+    let reason: unknown;
+    try {
+      await listNames({ port });
+      return undefined;
+    } catch (error) {
+      reason = error;
+    }
+
     try {
       return await startEpmdServer(options);
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "EPMD_PORT_IN_USE") throw error;
-      try {
-        await listNames({ port: options.port ?? epmdEnvironment().port });
-        return undefined;
-      } catch (reason) {
-        // The other epmd may have just stopped, or may not be listening yet.
-        const unreachable = isIsthmusError(reason) && reason.code === "EPMD_UNREACHABLE";
-        if (unreachable && attempt < ENSURE_ATTEMPTS) continue;
-        const port = error.context["port"];
-        throw epmdError(
-          "EPMD_PORT_IN_USE",
-          `Port ${port} is in use by a program that is not epmd. Stop that program, or choose another port.`,
-          { cause: reason, context: error.context },
-        );
-      }
+      // Another epmd may have started since we asked, or may not be listening on loopback yet.
+      const wasUnreachable = isIsthmusError(reason) && reason.code === "EPMD_UNREACHABLE";
+      if (wasUnreachable && attempt < ENSURE_ATTEMPTS) continue;
+      throw epmdError(
+        "EPMD_PORT_IN_USE",
+        `Port ${port} is in use by a program that is not epmd. Stop that program, or choose another port.`,
+        { cause: reason, context: error.context },
+      );
     }
   }
 }

@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { connect } from "node:net";
-import { afterEach, describe, expect, it } from "vitest";
+import { connect, Server } from "node:net";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { canListenOn } from "../../../test/support/addresses.ts";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { listNames, lookupPort } from "../src/client.ts";
@@ -193,6 +193,27 @@ describe("ensureEpmdServer", () => {
     open.push(server!);
     expect(server?.port).toBe(port);
     expect(await ensureEpmdServer({ port })).toBeUndefined();
+  });
+
+  // On macOS and Windows, listening on loopback would succeed, and would hide the running epmd.
+  it("does not try to listen beside a running epmd", async () => {
+    const { port } = await start();
+    const listen = vi.spyOn(Server.prototype, "listen");
+    onTestFinished(() => listen.mockRestore());
+    expect(await ensureEpmdServer({ port, addresses: ["127.0.0.1"] })).toBeUndefined();
+    expect(listen).not.toHaveBeenCalled();
+  });
+
+  it("refuses invalid options even if an epmd is running", async () => {
+    const { port } = await start();
+    for (const options of ["4369", { port: -1 }, { port, addresses: ["localhost"] }, { port, adresses: [] }])
+      await expect(ensureEpmdServer(options as never)).rejects.toEqual(code("EPMD_OPTIONS_INVALID"));
+  });
+
+  it("starts a server on a free port for port 0", async () => {
+    const server = await ensureEpmdServer({ port: 0 });
+    open.push(server!);
+    expect(server?.port).toBeGreaterThan(0);
   });
 
   it("starts exactly one server when many callers try at once", async () => {
