@@ -101,7 +101,7 @@ describe("a lease in PostgreSQL, two contenders", () => {
 
   it("a dropped lock: the holder stays active, even if the standby gets the lock first", async () => {
     // The lease must outlast all the steps below, also on a busy machine.
-    const pair = await start(30_000);
+    const pair = await start(18_000);
     const holders = async () =>
       server.query("SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted");
     await pair.first.acquire();
@@ -119,7 +119,7 @@ describe("a lease in PostgreSQL, two contenders", () => {
     const polling = "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT pg_try_advisory_lock%'";
     await expect.poll(async () => (await server.query(polling)).length).toBe(1);
     await pair.first.release();
-    await expect.poll(() => pair.second.held, { timeout: 20_000 }).toBe(true);
+    await expect.poll(() => pair.second.held, { timeout: 12_000 }).toBe(true);
     stop.abort();
     await waiting;
   });

@@ -128,6 +128,17 @@ describe("a registration that is kept", () => {
     expect(second.names()).toEqual([]);
   });
 
+  it("is registered again after every restart of epmd", async () => {
+    let server = await epmd();
+    const { types } = await kept(server.port);
+    for (let restarts = 1; restarts <= 3; restarts++) {
+      await server.close();
+      server = await epmd(server.port);
+      await expect.poll(() => types().filter((type) => type === "restored")).toHaveLength(restarts);
+      expect(server.names()).toMatchObject([{ name: "a" }]);
+    }
+  });
+
   it("retries while another node has its name", async () => {
     const first = await epmd();
     const { registration, changes } = await kept(first.port);

@@ -161,6 +161,25 @@ describe.each([["local"], ["remote"]])("a call to a %s server", (where) => {
     expect(network.clock.pending).toBe(0);
   });
 
+  it("does not keep its monitor after a timeout", async () => {
+    const { network, left, node } = setup();
+    // A server's signal is aborted when the caller's monitor is removed.
+    let given: AbortSignal | undefined;
+    const server = node.table.serve("silent", {
+      call(_request, _from, { signal }) {
+        given = signal;
+        return new Promise<never>(() => undefined);
+      },
+    });
+    const call = left.table.call(server.pid, 1, { timeoutMs: 50, as: collector(left).process });
+    call.catch(() => undefined);
+    await network.settle();
+    expect(given?.aborted).toBe(false);
+    network.clock.advance(50);
+    await expect(settled(network, call)).rejects.toMatchObject({ code: "CALL_TIMEOUT" });
+    expect(given?.aborted).toBe(true);
+  });
+
   it("has a timeout of 5000 ms by default, and none with Infinity", async () => {
     const { network, left, node } = setup();
     node.table.serve("silent", { call: () => new Promise<never>(() => undefined) });
