@@ -659,7 +659,7 @@ defmodule Isthmus.Worker.Command do
   defp open_shell(settings) do
     {:ok, Port.open({:spawn_executable, "/bin/sh"}, settings)}
   catch
-    :error, reason -> {:error, {:shell, reason}, "/bin/sh cannot be run (#{inspect(reason)})"}
+    :error, reason -> {:error, {:shell, reason}, "/bin/sh cannot be run (#{inspect(reason)}; on Windows, use WSL)"}
   end
 
   @doc "Splits the port's data into the command's own output and its exit status, if the line reports that."

@@ -59,6 +59,12 @@ const ADVICE =
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
   const file = startFile(given);
   readConfigFile(file);
+  // There, elixir is a batch file, and our interpreter is also too long for a command line.
+  if (process.platform === "win32")
+    throw isthmusError(
+      "ELIXIR_MISSING",
+      "On Windows, convert cannot run Elixir to read a project's source. Use --node to read the settings from a running node, or run convert in WSL.",
+    );
   // Pass the source to `elixir -e`, because in the standalone binary the .exs files are not on disk.
   const script = PARTS.map((part) =>
     readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),

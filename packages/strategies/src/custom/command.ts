@@ -1,4 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, type ChildProcessByStdio, execFile, spawn } from "node:child_process";
+import { join } from "node:path";
+import type { Readable } from "node:stream";
 import { strategiesError } from "../errors.ts";
 
 /** A command that prints node names. */
@@ -13,10 +15,11 @@ export interface Command {
 
 /** How many characters from the end of stderr are shown in an error. */
 const MAX_STDERR = 500;
+const TRY_IT = "Run it by hand to see why.";
 
 /**
  * Runs a command and returns its output. If `signal` is aborted or the output is too large, the command's
- * process group is killed.
+ * process group is killed, or its process tree on Windows.
  * @throws IsthmusError `DISCOVERY_FAILED` if the command cannot be started, exits with a non-zero status or
  * prints too much. If `signal` is aborted, its reason is thrown instead.
  */
@@ -24,7 +27,7 @@ export async function runCommand(command: Command, signal: AbortSignal): Promise
   signal.throwIfAborted();
   const { argv, shell, maxBytes } = command;
   const [program, ...args] = shell ? ["/bin/sh", "-c", ...argv] : argv;
-  const child = spawn(program!, args, { stdio: ["ignore", "pipe", "pipe"], detached: true });
+  const child = start(program!, args, shell);
   const chunks: Buffer[] = [];
   let length = 0;
   let stderr = "";
@@ -48,12 +51,30 @@ export async function runCommand(command: Command, signal: AbortSignal): Promise
     if (problem === undefined && status !== 0) problem = `exited with ${killedBy ?? `status ${status}`}`;
   } catch (cause) {
     if (signal.aborted) throw signal.reason;
-    throw failed(program!, `cannot be started (${(cause as NodeJS.ErrnoException).code})`, "", cause);
+    throw notStarted(program!, shell, cause);
   } finally {
     signal.removeEventListener("abort", abort);
   }
-  if (problem !== undefined) throw failed(program!, problem, stderr);
+  if (problem !== undefined) {
+    const output = stderr.trim();
+    throw failed(program!, problem, output === "" ? TRY_IT : `Its error output: ${output}`);
+  }
   return Buffer.concat(chunks, length).toString("utf8");
+}
+
+function start(
+  program: string,
+  args: string[],
+  shell: boolean,
+): ChildProcessByStdio<null, Readable, Readable> {
+  // Windows has no process groups, and would give a detached command a console window of its own.
+  const detached = process.platform !== "win32";
+  try {
+    return spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], detached, windowsHide: true });
+  } catch (cause) {
+    // Node.js throws for a batch file, instead of emitting an error.
+    throw notStarted(program, shell, cause);
+  }
 }
 
 /** Resolves when the process has exited and its output is complete. */
@@ -65,7 +86,8 @@ function exited(child: ChildProcess): Promise<[number | null, NodeJS.Signals | n
 
 function killGroup(child: ChildProcess): void {
   try {
-    if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+    if (process.platform === "win32") killTree(child);
+    else if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
   } catch {
     // The process has already exited.
   }
@@ -75,10 +97,30 @@ function killGroup(child: ChildProcess): void {
   child.stderr?.destroy();
 }
 
+/** Ends a command on Windows. Killing only the `cmd` of `cmd /c` would leave its programs running. */
+function killTree(child: ChildProcess): void {
+  // Once the command has exited, its pid may belong to another process.
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const taskkill = join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", "taskkill.exe");
+  // taskkill finds the descendants through their parent, so it goes first.
+  execFile(taskkill, ["/F", "/T", "/PID", `${child.pid}`], { windowsHide: true }, () =>
+    child.kill("SIGKILL"),
+  );
+}
+
+function notStarted(program: string, shell: boolean, cause: unknown): Error {
+  const { code } = cause as NodeJS.ErrnoException;
+  const what = `cannot be started (${code})`;
+  if (process.platform !== "win32" || (code !== "ENOENT" && code !== "EINVAL"))
+    return failed(program, what, TRY_IT, cause);
+  const todo = shell
+    ? "On Windows, shell: true needs WSL. Without WSL, remove that option, and write the command as a list that starts with cmd and /c."
+    : `Check that it is in PATH. If it is a batch file, run it with cmd /c, as in [cmd, /c, ${program}].`;
+  return failed(program, what, todo, cause);
+}
+
 /** Builds the error for a failed command. It omits the arguments, because they can contain a token. */
-function failed(program: string, what: string, stderr: string, cause?: unknown): Error {
-  const output = stderr.trim();
-  const todo = output === "" ? "Run it by hand to see why." : `Its error output: ${output}`;
+function failed(program: string, what: string, todo: string, cause?: unknown): Error {
   const message = `The command ${program} ${what}. ${todo}`;
   return strategiesError("DISCOVERY_FAILED", message, { cause, context: { program } });
 }

@@ -56,7 +56,7 @@ const OPTIONS = {
     },
   ),
   shell: about(
-    "Set to `true` to run `command` with `/bin/sh`. `command` must then be one string.",
+    "Set to `true` to run `command` with `/bin/sh`. `command` must then be one string. On Windows, this needs WSL.",
     v.optional(flag, false),
   ),
   file: about(

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { type CustomStrategyOptions, custom } from "@isthmus/strategies/custom";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { pretendPlatform } from "../../../../test/support/platform.ts";
 import { strategyCompliance } from "../compliance.ts";
 import { runStrategy } from "../support/run-strategy.ts";
 
@@ -151,6 +152,14 @@ describe("a command", () => {
   it("that prints too much is killed", async () => {
     const { failure: failed } = run({ command: ["yes", "a@h"], maxBytes: 10_000 });
     await expect.poll(failed).toMatchObject(failure(/yes printed more than 10000 bytes/));
+  });
+
+  it("that is not found on Windows may be a batch file", async () => {
+    pretendPlatform("win32");
+    const batch = run({ command: ["no-such-script", "secret"] });
+    await expect
+      .poll(batch.failure)
+      .toMatchObject(failure(/with cmd \/c, as in \[cmd, \/c, no-such-script\]\.$/));
   });
 
   it("that takes too long is killed, with its children", async () => {

@@ -22,10 +22,17 @@ export class RunningCommand {
    * use `exec`.
    */
   readonly nodePids = new Set<number>();
-  readonly #child: ChildProcess;
+  readonly #child: ChildProcess | undefined;
 
   constructor([program, ...args]: readonly string[], variables: Variables, detach: () => void) {
-    const child = spawn(program!, args, { stdio: "inherit", env: { ...process.env, ...variables } });
+    let child: ChildProcess;
+    try {
+      child = spawn(program!, args, { stdio: "inherit", env: { ...process.env, ...variables } });
+    } catch (error) {
+      // Node.js throws for a batch file, instead of emitting an error.
+      this.status = Promise.resolve(notStarted(program!, error as NodeJS.ErrnoException));
+      return;
+    }
     this.#child = child;
     // The terminal sends these to the command too, and a BEAM answers Ctrl+C with a menu instead of exiting.
     for (const signal of ["SIGINT", "SIGQUIT"]) process.on(signal, () => undefined);
@@ -36,11 +43,7 @@ export class RunningCommand {
     });
     this.status = once(child, "exit").then(
       ([code, signal]) => (code as number | null) ?? 128 + constants.signals[signal as NodeJS.Signals],
-      (error: NodeJS.ErrnoException) => {
-        const isMissing = error.code === "ENOENT";
-        say(`${program} cannot be run: ${isMissing ? "there is no such command" : error.message}.`);
-        return isMissing ? 127 : 126;
-      },
+      (error: NodeJS.ErrnoException) => notStarted(program!, error),
     );
   }
 
@@ -56,15 +59,27 @@ export class RunningCommand {
       }
     };
     // A script ends by itself once its node has, and can then clean up.
-    if (this.nodePids.size === 0) this.#child.kill("SIGTERM");
+    if (this.nodePids.size === 0) this.#child?.kill("SIGTERM");
     send("SIGTERM");
     const timer = setTimeout(() => {
       send("SIGKILL");
-      this.#child.kill("SIGKILL");
+      this.#child?.kill("SIGKILL");
     }, STOP_MS);
     await this.status;
     clearTimeout(timer);
   }
+}
+
+/** Says why a command could not be started, and returns the exit status that a shell would report. */
+function notStarted(program: string, { code, message }: NodeJS.ErrnoException): number {
+  const isMissing = code === "ENOENT";
+  // A batch file is not found without its extension, and Node.js refuses to start it with one.
+  if (process.platform === "win32" && (isMissing || code === "EINVAL"))
+    say(
+      `${program} cannot be run, because it is not an .exe file in PATH. If it is a batch file, as elixir and iex are on Windows, write: -- cmd /c ${program} ...`,
+    );
+  else say(`${program} cannot be run: ${isMissing ? "there is no such command" : message}.`);
+  return isMissing ? 127 : 126;
 }
 
 /** Writes to stderr, because stdout belongs to the command. A shell may have put the terminal in raw mode. */
