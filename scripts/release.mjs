@@ -20,13 +20,14 @@ import { packAll } from "./lib/pack.mjs";
 import { installNotes, publishedPage } from "./lib/published-pages.mjs";
 import { requireRepository } from "./lib/repository.mjs";
 import { packageFolders, root } from "./lib/root.mjs";
-import { main, quietStep, run, StepFailed } from "./lib/run.mjs";
+import { main, quietStep, requireUnix, run, StepFailed } from "./lib/run.mjs";
 import { writeChart, writeMixPackage } from "./lib/write-sources.mjs";
 
 const folder = join(root, "dist", "release");
 const programs = ["isthmus-linux-amd64", "isthmus-linux-arm64", "isthmus-LICENSES", "isthmus.cdx.json"];
 
 await main(async () => {
+  requireUnix("npm run release");
   const repository = requireRepository();
   const version = wantedVersion();
   const notes = `${installNotes(repository)}\n${publishedPage(notesOf(version), "CHANGELOG.md", repository)}`;

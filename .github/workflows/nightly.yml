@@ -25,6 +25,7 @@ jobs:
             faults,
             discovery,
             boundary,
+            machines,
             rest,
             portable,
           ]
@@ -46,7 +47,7 @@ jobs:
         with:
           # the version inside the standalone binary
           node-version: 24
-      # The test script installs the Kubernetes API server, Nomad and a trace collector with micromamba.
+      # The test script installs the Kubernetes API server, Nomad, a trace collector and other builds of Node.js with micromamba.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

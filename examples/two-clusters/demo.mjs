@@ -14,6 +14,7 @@ import { fileURLToPath } from "node:url";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const once = process.argv.includes("--once");
+const isWindows = process.platform === "win32";
 const colour = process.stdout.isTTY && !process.env.NO_COLOR;
 const paint = (code, text) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
 const work = mkdtempSync(join(tmpdir(), "isthmus-demo-"));
@@ -73,12 +74,7 @@ main().then(
 async function main() {
   // npm forwards Ctrl-C, so it may arrive twice
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => finish(failures === 0 ? 0 : 1));
-  const beam = spawnSync(
-    "erl",
-    ["-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)),halt()."],
-    { encoding: "utf8" },
-  );
-  const release = beam.status === 0 ? beam.stdout : undefined;
+  const release = askErl("erlang:system_info(otp_release)");
   heading(
     release === undefined
       ? "no `erl` found: the clusters are nodes of @isthmus/core, with its embedded epmd"
@@ -127,15 +123,29 @@ async function main() {
     heading("again in five seconds; press Ctrl-C to stop");
     await new Promise((resolve) => setTimeout(resolve, 5000));
   }
+  // Windows has no SIGTERM, and would kill the bridge outright.
+  if (isWindows) return;
   heading("SIGTERM to the bridge: it drains, deregisters and exits");
   const status = await bridge.stop();
   if (status !== 0) failures++;
   say(status === 0 ? "ok" : "WRONG", `the bridge exited with status ${status}`);
 }
 
+/** Returns the string that an Erlang expression gives, or undefined if there is no working `erl`. */
+function askErl(expression) {
+  const print = `io:setopts([{encoding,unicode}]),io:put_chars(${expression}),halt().`;
+  const { status, stdout } = spawnSync("erl", ["-noshell", "-eval", print], { encoding: "utf8" });
+  return status === 0 ? stdout : undefined;
+}
+
+/** On Windows, epmd is not in the folder that has erl.exe, and so it is usually not in PATH. */
+function epmdProgram() {
+  return isWindows ? join(askErl("hd(hd(element(2,init:get_argument(bindir))))"), "epmd.exe") : "epmd";
+}
+
 async function startBeam(role, name, cookie, epmdPort) {
   const env = { ...process.env, ERL_EPMD_PORT: String(epmdPort), DEMO_ROLE: role };
-  track(spawn("epmd", ["-address", "127.0.0.1", "-port", String(epmdPort)], { stdio: "ignore", env }));
+  track(spawn(epmdProgram(), ["-address", "127.0.0.1", "-port", String(epmdPort)], { stdio: "ignore", env }));
   await listening(epmdPort);
   // +Bi stops Ctrl-C from opening the BEAM's break menu.
   const args = ["+Bi", "-noshell", "-name", name, "-setcookie", cookie, "-start_epmd", "false"];

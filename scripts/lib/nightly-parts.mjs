@@ -15,6 +15,7 @@ export const NIGHTLY_PARTS = {
   faults: /^test\/(faults|fairness|pool|trunk)\//,
   discovery: /^test\/(discovery|formation|applications|uptime)\//,
   boundary: /^test\/(attacks|interop|strict)\//,
+  machines: /^test\/machines\//,
   rest: /^/,
 };
 
@@ -25,6 +26,9 @@ export const PART_NAMES = [...Object.keys(NIGHTLY_PARTS), PULL_REQUEST_PART];
 
 /** The part that also installs the packed packages. */
 export const PACKING_PART = "deploy";
+
+/** The part that also runs `npm test` with the newest Node.js and OpenSSL. */
+export const NEWEST_PART = "machines";
 
 /** @param {string} file the path of a test file, from the root of the repository @returns {string} */
 export function nightlyPartOf(file) {

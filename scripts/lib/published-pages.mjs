@@ -1,6 +1,7 @@
 // The pages in the repository have relative links. These functions make them work on npm and Hex.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
+import { withSlashes } from "./root.mjs";
 
 /** @import { Repository } from "./repository.mjs" */
 
@@ -16,7 +17,8 @@ const CODE_OR_LINK = /^ *```[\s\S]*?^ *```$|`[^`\n]*`|(\]\(|^\[[^\]\n]+\]: )(?!\
 export function rewritePages(folder, directory, repository) {
   for (const page of readdirSync(folder, { recursive: true }).filter((name) => name.endsWith(".md"))) {
     const file = join(folder, page);
-    writeFileSync(file, publishedPage(readFileSync(file, "utf8"), posix.join(directory, page), repository));
+    const path = posix.join(directory, withSlashes(page));
+    writeFileSync(file, publishedPage(readFileSync(file, "utf8"), path, repository));
   }
 }
 

@@ -1,6 +1,8 @@
 // Helpers for the scripts: running child processes, and reporting each step on one line.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { stopWithNpm } from "./follow-npm.mjs";
 
 const passedSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
 
@@ -18,7 +20,8 @@ export function secondsSince(started) {
  */
 export function run(command, args, { cwd, env = process.env, quiet = false } = {}) {
   return new Promise((resolve) => {
-    const child = spawn(command, args, {
+    const [program, ...leading] = withoutBatchFile(command);
+    const child = spawn(program, [...leading, ...args], {
       cwd,
       env,
       stdio: ["ignore", quiet ? "pipe" : "inherit", quiet ? "pipe" : "inherit"],
@@ -48,6 +51,20 @@ export function run(command, args, { cwd, env = process.env, quiet = false } = {
 }
 
 /**
+ * On Windows, npm and npx are batch files, which Node.js refuses to start. So run the scripts behind them.
+ * @param {string} command
+ * @returns {string[]} program and leading arguments
+ */
+function withoutBatchFile(command) {
+  if (process.platform !== "win32" || !["npm", "npx"].includes(command)) return [command];
+  // A version manager may keep npm apart from Node.js. The variable may also name pnpm or Yarn.
+  const running = process.env.npm_execpath ?? "";
+  const bundled = join(dirname(process.execPath), "node_modules", "npm", "bin");
+  const folder = basename(running) === "npm-cli.js" ? dirname(running) : bundled;
+  return [process.execPath, join(folder, `${command}-cli.js`)];
+}
+
+/**
  * Runs a program and prints one line with `title` and the time it took. The program's output is shown only if
  * it fails.
  * @returns {Promise<boolean>} whether it succeeded
@@ -66,8 +83,21 @@ export class StepFailed extends Error {
   name = "StepFailed";
 }
 
+/**
+ * Fails on Windows.
+ * @param {string} command what the user has typed
+ * @returns {void}
+ */
+export function requireUnix(command) {
+  if (process.platform !== "win32") return;
+  throw new StepFailed(
+    `${command} needs Linux or macOS. On Windows, run it in WSL. Without WSL, you can use npm start and npm run pack.`,
+  );
+}
+
 /** Runs a script's main function; its result is the exit status. */
 export async function main(run) {
+  stopWithNpm();
   try {
     process.exitCode = await run();
   } catch (error) {

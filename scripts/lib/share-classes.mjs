@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { isAbsolute, join, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
+import { pathFrom, root, withSlashes } from "./root.mjs";
 
 /**
  * The libraries that recognise their objects with `instanceof`, and so must share their classes. The other
@@ -18,44 +19,53 @@ const ERRORS = compiledFile("@isthmus/wire/errors/internal");
  */
 const CODEC = join(folderOf("@isthmus/etf"), "dist");
 const hasIdentity = (path) =>
-  /\/(terms\/.*|name-hash)\.js$/.test(path) || /^export class /m.test(readFileSync(path, "utf8"));
+  /\/(terms\/.*|name-hash)\.js$/.test(withSlashes(path)) ||
+  /^export class /m.test(readFileSync(path, "utf8"));
 
 /**
  * An esbuild plugin that makes the copies of a library in one program share their classes and module state.
  * Copies arise because each self-contained package includes the libraries it needs, and because bundlers
  * duplicate packages. The first copy that is loaded stores its exports on `globalThis`, under a hash of its
  * code, and every identical copy exports those instead of its own.
+ *
+ * esbuild prints the names of our generated modules into the bundles. So they are paths from the root of the
+ * workspace, which are the same on every machine.
  * @param alone whether to include our other packages in the bundle instead of importing them
  */
 export function shareClasses({ alone }) {
   const setup = ({ onLoad, onResolve }) => {
     // Imports from outside a library get the shared copy. Imports within the library are left alone.
     const shared = (path, importer = "") => {
-      const home = SHARED.find((one) => path.startsWith(`${one}/`));
-      return home === undefined || path === ERRORS || importer.startsWith(`${home}/`)
+      const home = SHARED.find((one) => path.startsWith(one + sep));
+      return home === undefined || path === ERRORS || importer.startsWith(home + sep)
         ? { path }
-        : { path, namespace: "shared", pluginData: home };
+        : { path: pathFrom(root, path), namespace: "shared", pluginData: home };
     };
     onResolve({ filter: /^@isthmus\// }, ({ path, importer }) =>
       alone ? shared(compiledFile(path), importer) : { path, external: true },
     );
-    onResolve({ filter: /^\// }, ({ path, kind }) => (kind === "entry-point" ? shared(path) : undefined));
+    onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
+      kind === "entry-point" && isAbsolute(path) ? shared(path) : undefined,
+    );
     onResolve({ filter: /^\./, namespace: "file" }, ({ path, resolveDir }) => {
       const file = resolve(resolveDir, path);
-      return file.startsWith(CODEC) && hasIdentity(file) ? { path: file, namespace: "module" } : undefined;
+      const isShared = file.startsWith(CODEC) && hasIdentity(file);
+      return isShared ? { path: pathFrom(root, file), namespace: "module" } : undefined;
     });
     onResolve({ filter: /^copy of / }, ({ path, pluginData }) => ({ path, namespace: "copy", pluginData }));
 
-    onLoad({ filter: /.*/, namespace: "shared" }, async ({ path, pluginData: home }) => {
+    onLoad({ filter: /.*/, namespace: "shared" }, async ({ path: name, pluginData: home }) => {
+      const path = join(root, name);
       const names = Object.keys(await import(pathToFileURL(path).href));
-      const contents = `import { copy } from "copy of ${home}";
-export const { ${names.join(", ")} } = copy[${JSON.stringify(path.slice(home.length))}];`;
+      const contents = `import { copy } from "copy of ${pathFrom(root, home)}";
+export const { ${names.join(", ")} } = copy[${JSON.stringify(`/${pathFrom(home, path)}`)}];`;
       return { contents, pluginData: home };
     });
     let codecHash;
-    onLoad({ filter: /.*/, namespace: "module" }, async ({ path }) => {
+    onLoad({ filter: /.*/, namespace: "module" }, async ({ path: name }) => {
+      const path = join(root, name);
       codecHash ??= hashOf("@isthmus/etf");
-      const key = JSON.stringify(`@isthmus/etf ${codecHash} ${path.slice(CODEC.length)}`);
+      const key = JSON.stringify(`@isthmus/etf ${codecHash} /${pathFrom(CODEC, path)}`);
       const names = Object.keys(await import(pathToFileURL(path).href));
       const own = names.map((name) => `${name}: own.${name}`).join(", ");
       const contents = `import * as own from ${JSON.stringify(path)};
@@ -85,7 +95,7 @@ function hashOf(name) {
   const hash = createHash("sha256");
   for (const one of withDependencies(name)) {
     const dist = join(folderOf(one), "dist");
-    for (const file of readdirSync(dist, { recursive: true }).sort())
+    for (const file of readdirSync(dist, { recursive: true }).map(withSlashes).sort())
       if (file.endsWith(".js")) hash.update(readFileSync(join(dist, file)));
   }
   return hash.digest("hex").slice(0, 16);

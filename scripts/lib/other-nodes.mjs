@@ -1,0 +1,51 @@
+// Runs tests with other versions of Node.js and OpenSSL than those in PATH.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { root } from "./root.mjs";
+import { quietStep, run } from "./run.mjs";
+import { ensureRuntimes, here, runtime } from "./runtimes.mjs";
+import { testEnvironment } from "./test-environment.mjs";
+
+/** The unit tests that provoke TLS errors, as filters for vitest. */
+export const TLS_TESTS = [
+  "packages/dist-handshake/test/tls-",
+  "packages/isthmus/test/config/tls.test.ts",
+  "packages/strategies/test/kubernetes/access.test.ts",
+];
+
+/**
+ * The codes of TLS errors depend on the OpenSSL inside Node.js, and most users run the binary.
+ * @returns {Promise<boolean>} whether the tests pass
+ */
+export async function testTlsWithBinary() {
+  await ensureRuntimes([here]);
+  const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
+  const env = { ...environmentWith(dirname(runtime(here))), NO_COLOR: "1" };
+  const args = [vitest, "run", "--project=unit", ...TLS_TESTS];
+  return quietStep("Testing TLS errors with the binary's Node.js", runtime(here), args, { cwd: root, env });
+}
+
+/**
+ * Runs `npm test` with the newest Node.js and OpenSSL of conda-forge. They are not cached, so that a new
+ * release is tried at once.
+ * @returns {Promise<boolean>} whether it passes
+ */
+export async function testWithNewest() {
+  const folder = mkdtempSync(join(tmpdir(), "newest-"));
+  try {
+    const prefix = join(folder, "programs");
+    const create = ["create", "-y", "-p", prefix, "-c", "conda-forge", "nodejs", "openssl"];
+    if (!(await quietStep("Installing the newest Node.js and OpenSSL", "micromamba", create))) return false;
+    const options = { cwd: root, env: environmentWith(join(prefix, "bin")) };
+    const { status } = await run("sh", ["-c", "node --version && openssl version && exec npm test"], options);
+    return status === 0;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** @param {string} programs a folder @returns {Record<string, string | undefined>} */
+function environmentWith(programs) {
+  return { ...testEnvironment(), PATH: [programs, process.env.PATH].join(delimiter) };
+}

@@ -1,0 +1,83 @@
+// A real Node.js for Windows, from conda-forge, under Debian's Wine.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { installDebianPackages } from "../../scripts/lib/ensure-debian-packages.mjs";
+import { OwnedProcess } from "../support/owned-process.ts";
+
+type Variables = Readonly<Record<string, string>>;
+
+export interface WindowsProcess {
+  readonly output: () => string;
+  readonly status: Promise<number | null>;
+}
+
+/** Runs a script on Linux that must succeed. */
+export async function linux(folder: string, script: string, variables: Variables = {}): Promise<string> {
+  const args = ["-ec", `cd "$1"\n${script}`, "bash", folder];
+  const run = await OwnedProcess.start("bash", "bash", args, variables);
+  expect((await run.exited).code, run.output).toBe(0);
+  return run.output;
+}
+
+export class Wine {
+  readonly folder = mkdtempSync(join(tmpdir(), "wine-"));
+  readonly #variables = {
+    WINEPREFIX: join(this.folder, "prefix"),
+    WINEPATH: "C:\\Program Files\\nodejs",
+    WINEDEBUG: "-all",
+    // Do not offer to download .NET or a browser, and leave the desktop's menus alone.
+    WINEDLLOVERRIDES: "mscoree,mshtml=;winemenubuilder.exe=",
+    LANG: "C.UTF-8",
+  };
+  #commands = 0;
+
+  async install(): Promise<void> {
+    await installDebianPackages(["wine", "wine64", "binutils-mingw-w64-x86-64"]);
+    // Wine 8 claims to be Windows 7, which Node.js refuses. It also lacks the function from which esbuild and
+    // tsc get their random numbers, so we link a library that forwards to an older one.
+    const script = `micromamba create -y -q -p "$PWD/node" --platform win-64 -c conda-forge nodejs=22
+      wineboot --init
+      wine winecfg -v win10
+      mv node 'prefix/drive_c/Program Files/nodejs'
+      printf 'EXPORTS\\nProcessPrng = advapi32.SystemFunction036\\n' > random.def
+      x86_64-w64-mingw32-as -o empty.o /dev/null
+      x86_64-w64-mingw32-ld --shared -e 0 -o prefix/drive_c/windows/system32/bcryptprimitives.dll empty.o random.def`;
+    await linux(this.folder, script, this.#variables);
+  }
+
+  /** Starts the lines of a batch file in `folder`. */
+  async start(folder: string, lines: string, variables: Variables = {}): Promise<WindowsProcess> {
+    const name = join(this.folder, `command${++this.#commands}`);
+    writeFileSync(`${name}.bat`, `@echo off\nset HOME=\n${lines}\n`.replaceAll("\n", "\r\n"));
+    // Node.js cannot write to a Unix pipe that Wine has passed on, so the output goes through a file.
+    writeFileSync(`${name}.log`, "");
+    const script = 'cd "$1" && exec wine cmd /c "$2" > "$3" 2>&1';
+    const args = ["-c", script, "sh", folder, windowsPath(`${name}.bat`), `${name}.log`];
+    const run = await OwnedProcess.start("wine", "sh", args, { ...this.#variables, ...variables });
+    return {
+      output: () => readFileSync(`${name}.log`, "utf8").replaceAll("\r", ""),
+      status: run.exited.then(({ code }) => code),
+    };
+  }
+
+  async run(
+    folder: string,
+    lines: string,
+    variables?: Variables,
+  ): Promise<{ status: number | null; output: string }> {
+    const { status, output } = await this.start(folder, lines, variables);
+    return { status: await status, output: output() };
+  }
+
+  /** Ends the Windows programs of this installation, and removes it. */
+  async remove(): Promise<void> {
+    await linux(this.folder, "wineserver --kill || true\nwineserver --wait", this.#variables);
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+export function windowsPath(path: string): string {
+  return `Z:${path.replaceAll("/", "\\")}`;
+}
