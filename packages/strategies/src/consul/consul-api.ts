@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { strategiesError } from "../errors.ts";
 import { httpRequest, urlAt } from "../http/http-client.ts";
+import { readTls } from "../http/tls-files.ts";
 import { asObject, asText, type JsonObject } from "../json.ts";
 
 /** A Consul agent or server, and the credentials for it. */
@@ -10,6 +11,10 @@ export interface ConsulAccess {
   readonly token?: string | undefined;
   /** The CA certificates to trust instead of the system's, in PEM format. */
   readonly ca?: string | Buffer | undefined;
+  /** The path of a client certificate in PEM format. The file is read for each HTTPS request. */
+  readonly certFile?: string | undefined;
+  /** The path of that certificate's private key. */
+  readonly keyFile?: string | undefined;
   readonly rejectUnauthorized?: boolean;
 }
 
@@ -37,11 +42,16 @@ export interface ConsulAnswer {
   readonly value: unknown;
 }
 
-/** Sends a request to Consul. @throws IsthmusError `HTTP_FAILED`, `HTTP_STATUS`, `HTTP_BODY_INVALID` */
+/**
+ * Sends a request to Consul.
+ * @throws IsthmusError `HTTP_FAILED`, `HTTP_STATUS`, `HTTP_BODY_INVALID`, `DISCOVERY_FAILED`
+ */
 export async function askConsul(access: ConsulAccess, request: ConsulRequest): Promise<ConsulAnswer> {
-  const { baseUrl, token, ca, rejectUnauthorized = true } = access;
+  const { baseUrl, token, ca, certFile, keyFile, rejectUnauthorized = true } = access;
   const { path, method = "GET", query = {}, body, accept = [], timeoutMs = 10_000, signal } = request;
   const url = urlAt(baseUrl, `/v1${path}`, query);
+  const client = url.protocol === "https:" ? { certFile, keyFile } : {};
+  const { cert, key } = await readTls(client);
   const answer = await httpRequest({
     url,
     method,
@@ -49,6 +59,8 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
     abortsAfterMs: request.abortsAfterMs,
     rejectUnauthorized,
     ca,
+    cert,
+    key,
     signal,
     headers: { accept: "application/json", ...(token === undefined ? {} : { "x-consul-token": token }) },
     body: body === undefined ? undefined : JSON.stringify(body),

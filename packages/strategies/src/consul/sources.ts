@@ -54,6 +54,14 @@ export const SOURCE_OPTIONS = {
     "A PEM file with the CA certificates to trust. Default: `CONSUL_CACERT`.",
     v.optional(filePath),
   ),
+  certFile: about(
+    "A PEM file with a client certificate. Default: `CONSUL_CLIENT_CERT`.",
+    v.optional(filePath),
+  ),
+  keyFile: about(
+    "A PEM file with the client certificate's private key. Default: `CONSUL_CLIENT_KEY`.",
+    v.optional(filePath),
+  ),
   disableVerifySsl: about("Set to `true` to accept any server certificate.", v.optional(flag), {
     aliases: ["disable_verify_ssl?"],
   }),
@@ -109,7 +117,8 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
  * Returns Consul's URL and credentials from the options or the environment.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
-export function access({ baseUrl, accessToken, caFile, disableVerifySsl }: SourceOptions): ConsulAccess {
+export function access(options: SourceOptions): ConsulAccess {
+  const { baseUrl, accessToken, caFile, certFile, keyFile, disableVerifySsl } = options;
   const ca = caFile ?? (process.env["CONSUL_CACERT"] || undefined);
   if (ca !== undefined) readCa(ca);
   return {
@@ -119,6 +128,8 @@ export function access({ baseUrl, accessToken, caFile, disableVerifySsl }: Sourc
     get ca() {
       return ca === undefined ? undefined : readCa(ca);
     },
+    certFile: certFile ?? (process.env["CONSUL_CLIENT_CERT"] || undefined),
+    keyFile: keyFile ?? (process.env["CONSUL_CLIENT_KEY"] || undefined),
     rejectUnauthorized: !(disableVerifySsl ?? false),
   };
 }

@@ -24,7 +24,7 @@ export const TLS_OPTIONS = {
  * @throws IsthmusError `DISCOVERY_FAILED`
  */
 export async function readTls(
-  options: OptionsOf<typeof TLS_OPTIONS>,
+  options: Partial<OptionsOf<typeof TLS_OPTIONS>>,
 ): Promise<Pick<HttpRequest, "ca" | "cert" | "key" | "servername">> {
   const read = (path: string | undefined) => (path === undefined ? undefined : requiredFile(path));
   return {
