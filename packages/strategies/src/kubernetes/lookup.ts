@@ -167,7 +167,7 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
  * (discovery.k8s.io/v1).
  */
 function endpointMatches(conditions: JsonObject, condition: Condition): boolean {
-  const { ready, serving = ready, terminating } = conditions;
+  const { ready, serving, terminating } = conditions;
   // With `publishNotReadyAddresses`, the controller also reports a terminating pod as ready.
   if (condition === "ready") return ready !== false && terminating !== true;
   if (condition === "serving") return serving !== false;

@@ -56,6 +56,11 @@ describe("addresses in EndpointSlices", () => {
     expect(ips("endpoint_slices", object, condition)).toEqual(expected);
   });
 
+  it("are serving unless they say otherwise, even if they are not ready", () => {
+    const endpoints = [{ addresses: ["10.244.1.5"], conditions: { ready: false } }];
+    expect(ips("endpoint_slices", { ...object, endpoints }, "serving")).toEqual(["10.244.1.5"]);
+  });
+
   it("have the service of their label", () => {
     expect(addressesOf("endpoint_slices", object, "ready", undefined)[0]).toMatchObject({
       hostname: "shop-0",
