@@ -100,7 +100,7 @@ export class BeamCalls {
       familyProblem(peer, this.#ipFamily) ?? (await nameProblem(this.node, peer, signal, this.#epmdPort));
     throw isthmusError(
       "PEER_UNREACHABLE",
-      `${this.node} could not connect to ${peer}. ${problem ?? `On the host of ${this.node}, check that the host name of ${peer} resolves, and that its epmd and distribution port can be reached. Also check that both nodes have the same cookie.`}`,
+      `${this.node} could not connect to ${peer}. ${problem ?? `On the host of ${this.node}, check that the host name of ${peer} resolves, and that its epmd and distribution port can be reached. Also check that both nodes have the same cookie, and that the other node has exactly this name.`}`,
       { context: { node: peer } },
     );
   }

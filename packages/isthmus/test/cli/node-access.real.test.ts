@@ -46,6 +46,9 @@ it("pings and calls a node over TLS", async () => {
   // machine.
   await expect.poll(async () => (await run("ping", NODE, ...named)).stdout).toContain("answered after");
   expect((await run("call", NODE, "lists:max([1, 2])", ...named)).stdout).toBe("2\n");
+  expect((await run("init", NODE, "billing@127.0.0.1", "--port", port)).stderr).toMatch(
+    /Cannot inspect shop1@127.0.0.1. The peer uses TLS.* apply to all nodes/,
+  );
   expect(await run("ping", NODE, ...tls)).toMatchObject({
     status: 1,
     stderr: expect.stringContaining("TLS_"),

@@ -36,7 +36,7 @@ describe("a connection that fails because of a name", () => {
     expect(await why("shop@127.0.0.1")).toContain(
       "shop is not registered with epmd on 127.0.0.1. That epmd lists shop2.",
     );
-    expect(await why("shop2@127.0.0.1"), "the name is right").toBeUndefined();
+    expect(await why("shop2@127.0.0.1")).toContain("It must be named exactly shop2@127.0.0.1");
     await shop.close();
     await server.close();
     expect(await why("shop2@127.0.0.1"), "epmd is down").toBeUndefined();

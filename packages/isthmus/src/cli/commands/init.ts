@@ -1,4 +1,4 @@
-import { parseNodeName } from "@isthmus/wire";
+import { IsthmusError, isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { plainNodeName } from "@isthmus/wire/internal";
 import { isthmusError } from "../../errors.ts";
 import { COOKIE_VARIABLE, userCookie, withNode } from "../../running-node.ts";
@@ -38,7 +38,9 @@ export async function init(given: readonly string[], options: AccessOptions): Pr
       options,
       variable === undefined ? userCookie(cookieFile, own) : process.env[variable]!,
     );
-    await withNode(node, access, (_, call) => survey(cluster, node, call));
+    await withNode(node, access, (_, call) => survey(cluster, node, call)).catch((error: unknown) => {
+      throw naming(node, error);
+    });
   }
   if (clusters.size < 2)
     throw isthmusError(
@@ -47,4 +49,15 @@ export async function init(given: readonly string[], options: AccessOptions): Pr
     );
   console.log(starterConfig([...clusters.values()], options));
   return EXIT.OK;
+}
+
+/** Says which of the nodes an error is about. A handshake's error, for example, speaks only of "the peer". */
+function naming(node: string, error: unknown): unknown {
+  if (!isIsthmusError(error)) return error;
+
+  const { code, message, context, cause } = error;
+  const advice = /\bTLS\b/.test(message)
+    ? " The --tls flags apply to all nodes, so if only one cluster uses TLS, write the file by hand."
+    : "";
+  return new IsthmusError(code, `Cannot inspect ${node}. ${message}${advice}`, { context, cause });
 }
