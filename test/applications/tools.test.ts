@@ -18,6 +18,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
+import { OwnedProcess } from "../support/owned-process.ts";
 import { root } from "../support/pages.ts";
 
 const PAGE = readFileSync(join(root, "docs/nodejs/erlang-tools.md"), "utf8");
@@ -82,6 +83,40 @@ it("the recipes make a tool that inspects a cluster, and leaves nothing behind",
     /^kernel [\d.]+\nbytes \d+\nlevel [a-z]+\nlargest process \d+\na@127.0.0.1 \d+\nb@127.0.0.1 \d+\n(scheduler \d+ \S+\n)+$/,
   );
   await expect.poll(() => first.eval("erlang:statistics(scheduler_wall_time)")).toBe("undefined");
+});
+
+it("the recipe's process outlives a node, and can start its helper there again", async () => {
+  const epmd = await startEpmd();
+  onTestFinished(() => epmd.stop());
+  const start = () => startBeam({ name: "a@127.0.0.1", cookie: "secret", epmdPort: epmd.port });
+  let beam = await start();
+  onTestFinished(() => beam.stop());
+
+  const recipe = blocks("js").at(-1)!.replace("await node.close();", "");
+  const again = recipe.slice(recipe.indexOf("await node.processes.spawnOn"));
+  const program = `${blocks("js")[0]}${recipe}
+    await new Promise((resolve) => {
+      process.once("SIGUSR2", resolve);
+      setInterval(() => console.log("waiting"), 100);
+    });
+    ${again}
+    process.exit(0);`;
+  writeFileSync(join(folder, "again.mjs"), program);
+  const env = { COOKIE: "secret", ERL_EPMD_PORT: String(epmd.port) };
+  const tool = await OwnedProcess.start(
+    "tool",
+    process.execPath,
+    [join(folder, "again.mjs"), "a@127.0.0.1"],
+    env,
+  );
+  onTestFinished(() => tool.kill());
+  await expect.poll(() => tool.output, { timeout: 30_000 }).toContain("waiting");
+
+  await beam.stop();
+  beam = await start();
+  tool.signal("SIGUSR2");
+  expect((await tool.exited).code, tool.output).toBe(0);
+  expect(tool.output).toMatch(/waiting\nscheduler 1/);
 });
 
 it.each([
