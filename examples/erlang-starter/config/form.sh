@@ -1,2 +1,2 @@
-# bin/hooks/form.sh, a pre_start hook
-RELEASE_COMMAND=start isthmus form "$RELEASE_ROOT_DIR/form.yaml" &
+mkdir -p "$RUNNER_LOG_DIR"
+RELEASE_COMMAND=start isthmus form "$RELEASE_ROOT_DIR/form.yaml" < /dev/null >> "$RUNNER_LOG_DIR/form.log" 2>&1 &
