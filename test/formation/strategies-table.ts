@@ -129,6 +129,13 @@ export const ROWS: readonly Row[] = [
     known: "by sidecar",
     open: () => multicast({ secret: "secret-of-gossip" }),
   },
+  {
+    title: "authenticated-gossip",
+    strategy: "authenticated-gossip",
+    named: "by address",
+    known: "by sidecar",
+    open: () => multicast({}),
+  },
   { title: "dns-poll", strategy: "dns-poll", named: "by address", known: "by entry", open: zone },
   {
     title: "kubernetes-dns",

@@ -2,15 +2,17 @@
 // library's `discoverNodes`, it outlasts a passing failure, as the running bridge would, and keeps the hosts
 // that have failed.
 
-import { type ClusterHooks, type Discovery, loadStrategy } from "@isthmus/strategies";
-import { readOptions, stopStrategy, withinFamily } from "@isthmus/strategies/internal";
+import { type ClusterHooks, type Discovery, loadStrategy, type StrategyContext } from "@isthmus/strategies";
+import { readOptions, stopStrategy, withCookies, withinFamily } from "@isthmus/strategies/internal";
 import { type IsthmusError, isIsthmusError, type Logger, systemClock } from "@isthmus/wire";
 import { TIMED_OUT, within } from "@isthmus/wire/internal";
 import { isMadeUpName } from "./config/made-up-names.ts";
 import type { TopologyConfig } from "./config/topology.ts";
 import { isthmusError } from "./errors.ts";
 
-export interface DiscoverOnceOptions extends Pick<ClusterHooks, "self" | "epmdPort" | "ipFamily"> {
+export interface DiscoverOnceOptions
+  extends Pick<ClusterHooks, "self" | "epmdPort" | "ipFamily" | "cookies">,
+    Pick<StrategyContext, "admitsName"> {
   /** How long to wait for an answer, in addition to the time for which the strategy listens to heartbeats. */
   readonly timeoutMs: number;
   readonly logger: Logger;
@@ -32,12 +34,16 @@ const SILENCE_ADVICE: ReadonlyMap<string, string> = new Map([
     "gossip",
     "that they use the same secret, port and multicast_addr, and that the network carries multicast",
   ],
+  [
+    "authenticated-gossip",
+    "that they use the same secret (or else the same cookie), port and multicast_addr, and that the network carries multicast",
+  ],
   ["postgres", "and that they use the same database and channel_name"],
 ]);
 
 export async function discoverOnce(
   topology: Pick<TopologyConfig, "strategy" | "config" | "compat">,
-  { self, timeoutMs, logger, epmdPort, ipFamily }: DiscoverOnceOptions,
+  { self, timeoutMs, logger, epmdPort, ipFamily, cookies, admitsName }: DiscoverOnceOptions,
 ): Promise<DiscoveredOnce> {
   const factory = await loadStrategy(topology.strategy);
   const { strategyName: name, options = {} } = factory;
@@ -46,7 +52,7 @@ export async function discoverOnce(
   const silence = `No node sent a heartbeat within ${listeningMs} ms. Check that the nodes are running, ${advice}.`;
   const ifEmpty = advice === undefined ? undefined : isthmusError("DISCOVERY_SILENT", silence);
 
-  const strategy = factory.from(topology.config);
+  const strategy = withCookies(factory.from(topology.config), cookies);
   const ended = new AbortController();
   const late = `The strategy ${name} did not answer within ${timeoutMs} ms. Check its options, and that its source can be reached.`;
   let failure: Discovery = { ok: false, error: isthmusError("DISCOVERY_SILENT", late) };
@@ -57,7 +63,8 @@ export async function discoverOnce(
     };
     const { compat = false } = topology;
     const context = { self, epmdPort, report, logger, clock: systemClock, signal: ended.signal, compat };
-    const start = async (): Promise<void> => strategy.start({ ...context, passive: true, once: true });
+    const start = async (): Promise<void> =>
+      strategy.start({ ...context, admitsName, passive: true, once: true });
     start().catch((cause: unknown) => resolve({ ok: false, error: startFailure(cause) }));
   });
 

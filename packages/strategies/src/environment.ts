@@ -20,6 +20,8 @@ const VARIABLES = [
   ["LIBCLUSTER_KUBERNETES_SELECTOR", "kubernetes", "kubernetes_selector", "string"],
   ["LIBCLUSTER_KUBERNETES_NODE_BASENAME", "kubernetes", "kubernetes_node_basename", "string"],
 ] as const;
+/** `authenticated-gossip` takes the variables of `gossip`. */
+const AUTHENTICATED = /^authenticated[-_]?gossip$/;
 /** The multicast group of libcluster 1 and skycluster. */
 const OLD_GROUP = "230.1.1.251";
 
@@ -50,7 +52,7 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
   const config: Record<string, unknown> = kind === "epmd" ? { hosts: [] } : {};
   if (kind === "gossip") config["multicast_addr"] = OLD_GROUP;
   for (const [name, owner, key, type] of given) {
-    if (owner !== kind) continue;
+    if (owner !== (AUTHENTICATED.test(kind) ? "gossip" : kind)) continue;
     const value = type === "integer" ? accepted(INTEGER, env[name]) : env[name];
     if (value === undefined) throw invalid(name, "must be a whole number.");
     config[key] = value;

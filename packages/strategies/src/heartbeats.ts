@@ -18,10 +18,15 @@ export class Heartbeats {
     return [...this.#lastHeartbeats.keys()];
   }
 
+  /** Whether a heartbeat of `node` would be recorded. */
+  hasRoomFor(node: string): boolean {
+    return this.#lastHeartbeats.has(node) || this.#lastHeartbeats.size < this.#maxNodes;
+  }
+
   /** Records a heartbeat. @returns `full` when the node is new and the limit is reached */
   receive(node: string, now: number): "new" | "known" | "full" {
+    if (!this.hasRoomFor(node)) return "full";
     const isKnown = this.#lastHeartbeats.has(node);
-    if (!isKnown && this.#lastHeartbeats.size >= this.#maxNodes) return "full";
     this.#lastHeartbeats.set(node, now);
     return isKnown ? "known" : "new";
   }

@@ -70,10 +70,16 @@ export const STRATEGIES_LOG = {
   "goodbye not sent": {
     meaning: "This node could not announce its shutdown. Other nodes will notice when its heartbeats stop.",
   },
+  "gossip clocks differ": {
+    meaning:
+      "An authentic heartbeat was ignored, because its time is more than `max_clock_skew` away from this host's clock. This is logged at most once a minute.",
+    advice: "Synchronize the clocks of both hosts. If they agree, someone is replaying old heartbeats.",
+  },
   "gossip packet dropped": {
     meaning:
       "A gossip packet was ignored, because it is not a valid heartbeat from a node with the same secret. The `kind` field gives the reason.",
-    advice: "If the sender is one of your nodes, give it the same secret.",
+    advice:
+      "If the sender is one of your nodes, give it the same strategy and the same secret. Without a secret, `authenticated-gossip` needs the same cookie.",
   },
   "gossip rate limit exceeded": {
     meaning:
@@ -82,11 +88,11 @@ export const STRATEGIES_LOG = {
   },
   "gossip without secret or allowed_nodes": {
     meaning: "Anyone on the network can make this node dial any node name.",
-    advice: "Set `secret` or `allowed_nodes`.",
+    advice: "Use `authenticated-gossip`, or set `secret` or `allowed_nodes`.",
   },
   "heartbeat not sent": {
     meaning: "A heartbeat could not be sent, so other nodes may conclude that this node has stopped.",
-    advice: "For `gossip`, check the network. For `postgres`, check the database.",
+    advice: "For `gossip` and `authenticated-gossip`, check the network. For `postgres`, check the database.",
   },
   "heartbeats sent again": {
     meaning: "Heartbeats are being sent again after an earlier failure.",

@@ -17,6 +17,10 @@ const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: stri
     "Cluster.Strategy.ErlangHosts",
   ],
   gossip: [async () => (await import("./gossip/index.ts")).gossip, "Cluster.Strategy.Gossip"],
+  "authenticated-gossip": [
+    async () => (await import("./authenticated-gossip/index.ts")).authenticatedGossip,
+    "Cluster.Strategy.AuthenticatedGossip",
+  ],
   kubernetes: [async () => (await import("./kubernetes/index.ts")).kubernetes, "Cluster.Strategy.Kubernetes"],
   "kubernetes-dns": [
     async () => (await import("./kubernetes-dns/index.ts")).kubernetesDns,

@@ -14,6 +14,7 @@ import {
 } from "@isthmus/strategies";
 import { silentLogger } from "@isthmus/wire";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { heartbeatKey, sealHeartbeat } from "../src/authenticated-gossip/packet.ts";
 import { encodeHeartbeat } from "../src/gossip/packet.ts";
 import { PostgresStrategy } from "../src/postgres/postgres-strategy.ts";
 import { healthEntry } from "./consul/fake-consul.ts";
@@ -111,6 +112,24 @@ async function dns(sky: Sky): Promise<object> {
 const make = async (name: string, options: object): Promise<Strategy> =>
   (await loadStrategy(name)).from(options as Record<string, unknown>);
 const basename = { node_basename: "shop" };
+
+/** Sends the heartbeats of the hosts. @returns the options of a strategy that hears them */
+async function gossipGroup(sky: Sky, encode: (node: string) => Buffer) {
+  const peer = await LoopbackPeer.join();
+  const beat = setInterval(() => {
+    const hosts = sky.hosts();
+    if (["refused", "slow"].includes(sky.weather)) return;
+    for (const host of hosts) {
+      const packet = sky.weather === "wrong" ? Buffer.from("I am a teapot") : encode(`shop@${host}`);
+      void peer.send(sky.weather === "cut" ? packet.subarray(0, 20) : packet).catch(() => undefined);
+    }
+  }, 20);
+  sky.ends.push(() => {
+    clearInterval(beat);
+    return peer.close();
+  });
+  return { ...peer.options, heartbeatInterval: 20, expiry: 60 };
+}
 
 const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
   "dns-poll": async (sky) => make("dns-poll", { ...basename, query: "a.test", ...(await dns(sky)) }),
@@ -224,22 +243,10 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
     writeFileSync(file, "'127.0.0.1'.\n");
     return make("erlang-hosts", { file, epmd_port: await epmd(sky) });
   },
-  async gossip(sky) {
-    const peer = await LoopbackPeer.join();
-    const beat = setInterval(() => {
-      const hosts = sky.hosts();
-      if (["refused", "slow"].includes(sky.weather)) return;
-      for (const host of hosts) {
-        const packet =
-          sky.weather === "wrong" ? Buffer.from("I am a teapot") : encodeHeartbeat(`shop@${host}`);
-        void peer.send(sky.weather === "cut" ? packet.subarray(0, 20) : packet).catch(() => undefined);
-      }
-    }, 20);
-    sky.ends.push(() => {
-      clearInterval(beat);
-      return peer.close();
-    });
-    return make("gossip", { ...peer.options, heartbeatInterval: 20, expiry: 60 });
+  gossip: async (sky) => make("gossip", await gossipGroup(sky, encodeHeartbeat)),
+  async "authenticated-gossip"(sky) {
+    const seal = (node: string) => sealHeartbeat({ node, time: Date.now() }, heartbeatKey("secret"));
+    return make("authenticated-gossip", { ...(await gossipGroup(sky, seal)), secret: "secret" });
   },
   async postgres(sky) {
     const beats = new Set<NodeJS.Timeout>();

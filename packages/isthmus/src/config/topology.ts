@@ -42,7 +42,7 @@ export interface TopologyConfig extends Omit<TopologySpecification, "hooks"> {
 }
 
 /** The strategies whose `announce` is on by default. */
-const ANNOUNCING: readonly string[] = ["gossip", "postgres", "etcd"];
+const ANNOUNCING: readonly string[] = ["gossip", "authenticated-gossip", "postgres", "etcd"];
 
 /**
  * Reads a topology, and creates its strategy once to check its name and options.

@@ -1,5 +1,6 @@
 // Describes the options of every discovery strategy, for `isthmus explain` and the generated reference.
 
+import { authenticatedGossip } from "@isthmus/strategies/authenticated-gossip";
 import { cloudMap } from "@isthmus/strategies/cloud-map";
 import { consul } from "@isthmus/strategies/consul";
 import { custom } from "@isthmus/strategies/custom";
@@ -67,6 +68,7 @@ export const STRATEGY_FACTS = [
   gce,
   digitalocean,
   gossip,
+  authenticatedGossip,
   postgres,
   epmd,
   localEpmd,

@@ -130,10 +130,10 @@ it.each([
   );
 });
 
-it.each(["gossip", "postgres", "etcd"])(
+it.each(["gossip", "authenticated-gossip", "postgres", "etcd"])(
   "announces a bridge by %s only if nodes can dial it",
   async (strategy) => {
-    const base = { gossip: {}, postgres: { url: "postgres://db/shop" }, etcd: { prefix: "/shop" } }[strategy];
+    const base = { postgres: { url: "postgres://db/shop" }, etcd: { prefix: "/shop" } }[strategy];
     const announce = async (shop: object, more: object = {}, config: object = {}) => {
       const discovery = { strategy, config: { ...base, ...config }, ...more };
       const { clusters } = await parse({}, { ...shop, discovery });

@@ -105,10 +105,10 @@ export interface Cluster extends AsyncDisposable {
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
  */
 export async function startCluster(options: ClusterOptions): Promise<Cluster> {
+  const defaults = { compat: options.compat ?? false, hooks: hooksOf(options) };
   const parsed = await Promise.all(
     Object.entries(options.topologies ?? {}).map(
-      async ([name, specification]) =>
-        [name, await readTopology(name, specification, options.compat ?? false)] as const,
+      async ([name, specification]) => [name, await readTopology(name, specification, defaults)] as const,
     ),
   );
   const cluster = new RunningCluster(options);
@@ -265,7 +265,8 @@ class RunningCluster implements Cluster {
   }
 
   async #read(name: string, specification: TopologySpecification): Promise<ParsedTopology> {
-    const parsed = await readTopology(name, specification, this.#options.compat ?? false);
+    const defaults = { compat: this.#options.compat ?? false, hooks: this.#hooks };
+    const parsed = await readTopology(name, specification, defaults);
     this.#requireRunning();
     return parsed;
   }

@@ -1,4 +1,5 @@
 import type { IsthmusError } from "@isthmus/wire";
+import type { CookieSource } from "../cookies.ts";
 import { strategiesError } from "../errors.ts";
 import type { ClusterHooks, Endpoint } from "../strategy.ts";
 
@@ -9,6 +10,8 @@ export interface ClusterNode {
     node: string,
     options: { readonly signal: AbortSignal; readonly endpoint?: Endpoint },
   ): Promise<void>;
+  /** @internal */
+  readonly cookies?: CookieSource;
   disconnect(node: string): boolean;
   nodes(): readonly { readonly node: string }[];
   /** @returns a function that removes the listener */
@@ -44,6 +47,7 @@ export function hooksOf({ node, hooks }: Connector): ClusterHooks {
 export function nodeHooks(node: ClusterNode): ClusterHooks {
   return {
     self: node.name,
+    cookies: () => node.cookies?.() ?? [],
     connect: (name, signal, endpoint) => node.connect(name, { signal, ...(endpoint && { endpoint }) }),
     disconnect: async (name) => {
       node.disconnect(name);

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { withCookies } from "../cookies.ts";
 import type { StrategyFactory } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
 import { isObject, type JsonObject } from "../json.ts";
@@ -47,29 +48,31 @@ const KEYS = {
 
 /**
  * Reads the specification of the topology `name`, and creates its strategy.
- * @param compatDefault the value to use if the specification does not set `compat`
+ * @param defaults the values to use if the specification does not set them
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
  */
 export async function readTopology(
   name: string,
   specification: TopologySpecification,
-  compatDefault: boolean,
+  defaults: { readonly compat: boolean; readonly hooks: ClusterHooks },
 ): Promise<ParsedTopology> {
   const what = `the topology ${name}`;
   if (!isObject(specification))
     throw invalid(name, `The topology ${name} is not a map. Write a map with the key strategy.`);
-  const { compat = compatDefault } = specification;
+  const { compat = defaults.compat } = specification;
   const given = readOptions(what, KEYS, {
     ...specification,
     compat,
     removal: snakeCased(specification.removal),
   });
   const { strategy, config, removal, hooks } = given;
-  const { create, repeatable } = strategySource(name, strategy, config);
+  const source = strategySource(name, strategy, config);
+  const { cookies } = hooks ?? defaults.hooks;
+  const create = async (): Promise<Strategy> => withCookies(await source.create(), cookies);
   const guard = given.guard && readOptions(`guard of ${what}`, GUARD_OPTIONS, given.guard);
   const settings = {
     strategy: await create(),
-    recreate: repeatable ? create : undefined,
+    recreate: source.repeatable ? create : undefined,
     rules: removalRules({ compat: given.compat, ...withoutUndefined({ removal, guard }) }),
     compat: given.compat,
   };

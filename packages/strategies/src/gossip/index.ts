@@ -1,27 +1,10 @@
 /** @module @isthmus/strategies/gossip */
-import { isIP, isIPv6 } from "node:net";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid } from "../errors.ts";
-import { namePatterns } from "../node-names.ts";
-import type { OptionsInput, OptionsOf } from "../options.ts";
-import { about, accepted, flag, milliseconds, parsed, port, text, whole } from "../schemas.ts";
-import { GossipRun } from "./gossip-run.ts";
-import type { GossipSocketOptions } from "./socket.ts";
-
-/** libcluster's multicast group since 3.3.0. Earlier versions and skycluster use 230.1.1.251. */
-const GROUP = "233.252.1.32";
-const BROADCAST = "255.255.255.255";
-const DEFAULT_EXPIRY_MS = 60_000;
-
-/**
- * The schema for an IP address. It also accepts a list of four numbers, which is how an Erlang address tuple
- * is written in YAML.
- */
-const ipAddress = parsed<string>("an IP address", (value) => {
-  const text = Array.isArray(value) ? value.join(".") : value;
-  return typeof text === "string" && isIP(text) !== 0 ? text : undefined;
-});
+import type { OptionsInput } from "../options.ts";
+import { about, text, whole } from "../schemas.ts";
+import { GOSSIP_OPTIONS, gossipStrategy } from "./options.ts";
+import { plainFormat } from "./packet.ts";
 
 const OPTIONS = {
   secret: about(
@@ -31,59 +14,10 @@ const OPTIONS = {
       secret: true,
     },
   ),
-  allowedNodes: about(
-    "Accept only nodes whose names match one of these patterns, such as `app*@10.0.0.*`. Default: all names.",
-    v.optional(namePatterns),
-  ),
-  port: about("The UDP port for sending and receiving heartbeats.", v.optional(port, 45_892)),
-  multicastAddr: about(
-    `The multicast group. Use \`230.1.1.251\` with skycluster or with libcluster before 3.3. Default: \`${GROUP}\`, or \`${BROADCAST}\` with \`broadcast_only\`.`,
-    v.optional(ipAddress),
-  ),
-  broadcastOnly: about(
-    "Set to `true` to broadcast heartbeats instead of joining a multicast group.",
-    v.optional(flag, false),
-  ),
-  ifAddr: about(
-    "The address to bind to. On Linux, a socket that is bound to one interface's address receives no multicast. Default: all addresses.",
-    v.optional(ipAddress),
-  ),
-  multicastIf: about(
-    "The local address of the interface to use. For IPv6, write it like `::%eth0`. Default: chosen by the system.",
-    v.optional(ipAddress),
-  ),
-  multicastTtl: about(
-    "The TTL of multicast packets. `1` keeps them on the local network.",
-    v.optional(whole(0, 255), 1),
-  ),
-  multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
-  announce: about(
-    "Set to `false` to listen for other nodes without announcing this node. In a bridge's file, that is the default if nodes cannot dial the bridge.",
-    v.optional(flag, true),
-  ),
-  heartbeatInterval: about(
-    "The maximum time between heartbeats, in milliseconds.",
-    v.optional(milliseconds(10), 5000),
-  ),
-  expiry: about(
-    "How long a node stays listed after its last heartbeat, in milliseconds, or `never`. Default: `60000`, or `never` with `compat`.",
-    v.optional(
-      parsed<number | "never">("a number of milliseconds, or never", (value) =>
-        value === "never" || value === "infinity" ? "never" : accepted(milliseconds(), value),
-      ),
-    ),
-  ),
-  maxNodes: about(
-    "The maximum number of nodes to track. Heartbeats from further nodes are ignored.",
-    v.optional(whole(1, 100_000), 1000),
-  ),
-  maxPackets: about(
-    "The limit on packets per second from all senders together. Further packets are dropped.",
-    v.optional(whole(1, 1_000_000), 2000),
-  ),
-  maxPacketsPerSender: about(
-    "The limit on packets per second from one address.",
-    v.optional(whole(1, 1_000_000), 200),
+  ...GOSSIP_OPTIONS,
+  maxNewNodeNames: about(
+    "How many new node names `isthmus form` passes to its node until `isthmus form` is restarted. Each name becomes an atom there, which is never freed. Names that it has passed before, or that the node is connected to, do not count. Bridges and libraries ignore this option.",
+    v.optional(whole(0, 2 ** 31 - 1), 10_000),
   ),
 };
 
@@ -94,73 +28,20 @@ export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
  * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as
  * libcluster's `Cluster.Strategy.Gossip`, including encrypted heartbeats.
  *
- * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. If
- * a secret is set, the sender must also know the secret.
+ * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. A
+ * secret makes that harder, but only `authenticatedGossip` prevents it.
  */
 export const gossip = defineStrategy({
   name: "gossip",
   options: OPTIONS,
-  create(given) {
-    const socket = socketOptions(given);
-    const { secret, announce, heartbeatInterval, expiry, allowedNodes, maxNodes } = given;
-    if (typeof expiry === "number" && expiry < 2 * heartbeatInterval) {
-      const message = `expiry must be at least ${2 * heartbeatInterval} ms, which is twice the heartbeat interval.`;
-      throw optionInvalid("gossip", "expiry", message);
-    }
-    const limits = { total: given.maxPackets, perSender: given.maxPacketsPerSender };
-    let run: GossipRun | undefined;
-    return {
-      start(context) {
-        const silence = expiry ?? (context.compat ? "never" : DEFAULT_EXPIRY_MS);
-        const expiryMs = silence === "never" ? undefined : silence;
-        if (secret === undefined && allowedNodes === undefined) {
-          const { multicastAddr: group, port } = socket;
-          context.logger.info({ group, port }, "gossip without secret or allowed_nodes");
-        }
-        const what = {
-          socket,
-          secret,
-          announce,
-          heartbeatInterval,
-          expiryMs,
-          maxNodes,
-          allowedNodes,
-          limits,
-        };
-        run = new GossipRun(context, what);
-      },
-      refresh: () => run?.refresh(),
-      drain: () => run?.drain(),
-      stop: async () => run?.stop(),
-    };
-  },
+  create: (given) =>
+    gossipStrategy("gossip", given, (context, { multicastAddr: group, port }) => {
+      const { secret, allowedNodes, maxNewNodeNames } = given;
+      if (secret === undefined && allowedNodes === undefined)
+        context.logger.info({ group, port }, "gossip without secret or allowed_nodes");
+      return {
+        format: plainFormat(secret),
+        admits: (node) => context.admitsName?.(node, maxNewNodeNames) ?? true,
+      };
+    }),
 });
-
-function socketOptions(given: OptionsOf<typeof OPTIONS>): GossipSocketOptions {
-  const { port, multicastIf, multicastTtl, multicastLoopback, broadcastOnly } = given;
-  const multicastAddr = given.multicastAddr ?? (broadcastOnly ? BROADCAST : GROUP);
-  const multicast = isMulticast(multicastAddr);
-  if (!broadcastOnly && !multicast) {
-    const message = `multicast_addr must be a multicast group such as ${GROUP}, not ${multicastAddr}. To use broadcast instead, set broadcast_only.`;
-    throw optionInvalid("gossip", "multicastAddr", message);
-  }
-  if (broadcastOnly && (multicast || isIPv6(multicastAddr))) {
-    const message = `With broadcast_only, multicast_addr must be an IPv4 broadcast address such as ${BROADCAST}, not ${multicastAddr}.`;
-    throw optionInvalid("gossip", "multicastAddr", message);
-  }
-  const ifAddr = given.ifAddr ?? (isIPv6(multicastAddr) ? "::" : "0.0.0.0");
-  for (const [name, other] of Object.entries({ if_addr: ifAddr, multicast_if: multicastIf })) {
-    if (other !== undefined && isIPv6(other) !== isIPv6(multicastAddr)) {
-      const message = `${name} and multicast_addr are in different address families. Use IPv4 for both, or IPv6 for both.`;
-      throw optionInvalid("gossip", name, message);
-    }
-  }
-  return { port, ifAddr, multicastAddr, multicastIf, multicastTtl, multicastLoopback, broadcastOnly };
-}
-
-/** Whether the address is in a multicast range (224.0.0.0/4 or ff00::/8). */
-function isMulticast(address: string): boolean {
-  if (isIPv6(address)) return /^ff/i.test(address);
-  const first = Number(address.split(".")[0]);
-  return first >= 224 && first <= 239;
-}

@@ -15,13 +15,37 @@ export type GossipPacket =
   /** The packet starts with the heartbeat prefix, but the rest is invalid. */
   | { readonly kind: "malformed" }
   /** The packet is encrypted with a different secret, or is corrupt. */
-  | { readonly kind: "undecryptable" };
+  | { readonly kind: "undecryptable" }
+  /** An authentic heartbeat that is not newer than the node's last one. */
+  | { readonly kind: "replayed"; readonly node: string }
+  /** An authentic heartbeat whose time is too far from ours. `reason` says by how much, and what to do. */
+  | { readonly kind: "skewed"; readonly node: string; readonly reason: string };
+
+/** How one strategy writes and reads its heartbeats. */
+export interface HeartbeatFormat {
+  /** What to tell the user about a packet that cannot be decrypted. It is undefined without encryption. */
+  readonly keyAdvice: string | undefined;
+  encode(self: string): Buffer;
+  /** Never throws, whatever the bytes are. */
+  decode(packet: Buffer, self: string): GossipPacket;
+}
 
 const PREFIX = Buffer.from("heartbeat::");
 const CIPHER = "aes-256-cbc";
 const IV_BYTES = 16;
 /** Decoding limits. A heartbeat is a map with one entry, but later libcluster versions may add more. */
 const LIMITS = { maxDepth: 8, maxElements: 64, maxBignumBytes: 64, maxInflatedBytes: 4096 } as const;
+
+/** The heartbeats of libcluster's `Cluster.Strategy.Gossip`. */
+export function plainFormat(secret: string | undefined): HeartbeatFormat {
+  const key = secret === undefined ? undefined : gossipKey(secret);
+  return {
+    keyAdvice: key && "If the sender is one of your nodes, give it the same strategy and the same secret.",
+    encode: (self) =>
+      key === undefined ? encodeHeartbeat(self) : encryptHeartbeat(encodeHeartbeat(self), key),
+    decode: (packet, self) => decodeGossipPacket(packet, self, key),
+  };
+}
 
 /** Derives the encryption key from `secret` as libcluster does, by hashing it with SHA-256. */
 export function gossipKey(secret: string): Buffer {

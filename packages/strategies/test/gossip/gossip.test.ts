@@ -67,6 +67,19 @@ describe("the strategy gossip", () => {
     }
   });
 
+  it("drops a name that is a pattern, for which a stranger's epmd could list any number of names", async () => {
+    const { run, receive, peer, warnings } = await group();
+    for (const name of ["*@127.0.0.1", "a,b@127.0.0.1"]) await peer.send(encodeHeartbeat(name));
+    await receive("a@10.0.0.1");
+    expect(run.reports).toEqual([{ ok: true, nodes: ["a@10.0.0.1"] }]);
+    expect(warnings()).toEqual(["malformed"]);
+  });
+
+  it("ignores max_new_node_names outside isthmus form", async () => {
+    const { receive } = await group({ maxNewNodeNames: 0 });
+    await receive("a@10.0.0.1");
+  });
+
   it("reports the other nodes when their set changes", async () => {
     const { run, receive, peer, delivered } = await group();
     await receive("a@10.0.0.1");

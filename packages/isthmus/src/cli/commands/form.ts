@@ -3,6 +3,7 @@ import type { LoadedFile } from "../../config/load.ts";
 import { logWarnings } from "../../config/problem.ts";
 import { type FormConfig, loadFormConfig } from "../../form/config.ts";
 import { type Formation, type FormationStatus, startFormation } from "../../form/formation.ts";
+import { NewNames } from "../../form/new-names.ts";
 import { makePlan, type Plan } from "../../form/plan.ts";
 import { releaseCommand } from "../../form/release.ts";
 import { createLogger, printable } from "../../log.ts";
@@ -97,9 +98,10 @@ async function run(
   const logger = serviceLogger(options, config.log);
   let current: FormConfig = config;
   let formation: Formation | undefined;
+  const newNames = new NewNames();
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
-    formation = await startFormation(next, { logger });
+    formation = await startFormation(next, { logger, newNames });
     // If the `isthmus form` process from the release's previous start is still running, leave the work to
     // that process and exit.
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
