@@ -4,13 +4,22 @@ export type Options = Record<string, unknown>;
 /** The default multicast address in skycluster, and in libcluster before version 3.3. */
 const OLD_GROUP = "230.1.1.251";
 
+/** The strategy that replaces one of libcluster's. */
+export interface Ported {
+  readonly strategy: string;
+  readonly options: Options;
+  /** What differs from libcluster. */
+  readonly comments: string[];
+  /** The topology's `removal`, if an option asks for one. */
+  readonly removal?: string;
+}
+
 /**
  * Picks the Isthmus strategy that replaces a libcluster strategy, and adjusts the options to keep the same
  * behaviour.
  * @param old whether the project's libcluster is older than 3.3
  */
-export function port(module: string, options: Options, old?: boolean) {
-  const as = (strategy: string, options: Options, ...comments: string[]) => ({ strategy, options, comments });
+export function port(module: string, options: Options, old?: boolean): Ported {
   switch (module) {
     case "Cluster.Strategy.Epmd":
       if (String(options["hosts"] ?? "") !== "") break;
@@ -20,16 +29,44 @@ export function port(module: string, options: Options, old?: boolean) {
         "The strategy has no hosts, so libcluster connected no nodes. List the nodes under hosts.",
       );
     case "Cluster.Strategy.Gossip": {
-      const { broadcast_only, ...others } = options;
-      if (broadcast_only === true && /^2[23]\d\./.test(String(options["multicast_addr"])))
-        return as(
-          "gossip",
-          others,
-          "broadcast_only is left out. libcluster only sent to this multicast group, but isthmus form also joins the group.",
+      if (!("max_new_node_names" in options)) return gossip("gossip", options, old);
+      const ported = gossip("gossip", options, false);
+      ported.comments.push(
+        "libcluster did not count a name that was already an atom on the node. isthmus form counts it against max_new_node_names, unless the node is connected to it. Only a restart of isthmus form resets the count.",
+      );
+      return ported;
+    }
+    case "Cluster.Strategy.AuthenticatedGossip": {
+      const ported = gossip("authenticated-gossip", options, false);
+      if (!("secret" in options))
+        ported.comments.push(
+          "The key comes from node.cookie. Unlike libcluster, isthmus form does not notice if you change the cookie on the running node.",
         );
-      if (old === false || broadcast_only || "multicast_addr" in options) break;
-      if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
-      return as("gossip", options, `If your libcluster is older than 3.3, set multicast_addr: ${OLD_GROUP}`);
+      return ported;
+    }
+    case "Cluster.Strategy.DNSPoll": {
+      const { prune, ...others } = options;
+      if (prune === undefined) break;
+      // Without `removal`, isthmus form keeps the nodes that DNS no longer lists.
+      if (prune === false) return as(module, others);
+      if (prune !== true)
+        return as(
+          module,
+          others,
+          'Not converted: prune is known only at run time. This topology behaves like prune: false. For prune: true, add "removal: immediately".',
+        );
+      const comment =
+        'prune: true has become "removal: immediately". Unlike with libcluster, a running node stays connected if disconnecting it would split the cluster.';
+      return { ...as(module, others, comment), removal: "immediately" };
+    }
+    case "Cluster.Strategy.Kubernetes": {
+      const { kubernetes_trusted_peer_cert_file: peers, ...others } = options;
+      if (peers === undefined) break;
+      return as(
+        module,
+        { ...others, ca_file: peers },
+        "kubernetes_trusted_peer_cert_file has become ca_file. libcluster trusted only the certificates in that file. If one of them is a CA's certificate, isthmus form also trusts the certificates that it has signed.",
+      );
     }
     // By default, dns_cluster queries only A and AAAA records, whereas our strategy also queries SRV records.
     case "DNSCluster":
@@ -126,4 +163,21 @@ export function port(module: string, options: Options, old?: boolean) {
     }
   }
   return as(module, options);
+}
+
+function gossip(strategy: string, options: Options, old: boolean | undefined): Ported {
+  const { broadcast_only, ...others } = options;
+  if (broadcast_only === true && /^2[23]\d\./.test(String(options["multicast_addr"])))
+    return as(
+      strategy,
+      others,
+      "broadcast_only is left out. libcluster only sent to this multicast group, but isthmus form also joins the group.",
+    );
+  if (old === false || broadcast_only || "multicast_addr" in options) return as(strategy, options);
+  if (old) return as(strategy, { ...options, multicast_addr: OLD_GROUP });
+  return as(strategy, options, `If your libcluster is older than 3.3, set multicast_addr: ${OLD_GROUP}`);
+}
+
+function as(strategy: string, options: Options, ...comments: string[]): Ported {
+  return { strategy, options, comments };
 }
