@@ -1,9 +1,15 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type HiddenNode, startNode } from "@isthmus/core";
 import { type Atom, atom, NativeRecord, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
-import { afterAll, beforeAll, describe, expect, it, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, test } from "vitest";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { fromGuide } from "../support/guides.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
+import { root } from "../support/pages.ts";
 import { peersRequired } from "../support/peers.ts";
 import { charlist, findRabbit, type Rabbit, startRabbit } from "./rabbitmq.ts";
 
@@ -108,6 +114,23 @@ describe.skipIf(sbin === undefined)(sbin === undefined ? MISSING : "RabbitMQ", (
     const records = (await call("ets", "tab2list", atom("ac_tab"))) as Term[];
     expect(records.length).toBeGreaterThan(100);
     expect(records.some((record) => record instanceof NativeRecord)).toBe(false);
+  });
+
+  it("the guide's plugin registers its name, and turns a throw into a result", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "isthmus-plugin-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, "team_api.erl"), fromGuide("erlang", "-module(team_api)"));
+    writeFileSync(join(folder, "team_api.app"), fromGuide("erlang", "{application, team_api"));
+    // Debian's RabbitMQ runs on Debian's Erlang.
+    execFileSync("/usr/bin/erlc", ["team_api.erl", join(root, "beam/src/isthmus_drain.erl")], {
+      cwd: folder,
+    });
+    await call("code", "add_patha", [...Buffer.from(folder)]);
+    expect(await call("application", "start", atom("team_api"))).toBe(atom("ok"));
+
+    expect(await call("erlang", "registered")).toContain(atom("team_api_ready"));
+    expect(await call("team_api", "queues")).toMatchObject({ elements: [atom("ok"), expect.any(Array)] });
+    expect(String(await call("team_api", "add_user", "guest", "guest"))).toContain("user_already_exists");
   });
 
   it("our rabbitmqctl status prints the same lines", async () => {

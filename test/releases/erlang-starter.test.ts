@@ -93,6 +93,20 @@ describeNetwork("the Erlang starter", () => {
       expect(await run(host, home, fromGuide("erlang", "rebar3 ct"))).toContain("All 3 tests passed.");
     });
 
+    it("lets the daemon command return through a pipe, and logs to the guide's file", SLOW, async () => {
+      const [host] = await hostsOfTest(1);
+      const release = `${project}/_build/default/rel/billing`;
+      const own = { NODE_ADDRESS: host.address, PEER_HOSTS: host.address, RELX_COOKIE: "the_daemons_cookie" };
+      await run(host, release, "bin/billing daemon 2>&1 | cat", {
+        ...own,
+        PIPE_DIR: `${home}/pipes/`,
+        RELX_OUT_FILE_PATH: mkdtempSync(join(home, "node-")),
+      });
+
+      const log = () => readFileSync(join(release, fromGuide("erlang", "form.log")), "utf8");
+      await expect.poll(log, SOON).toContain("local node connected");
+    });
+
     it.each(isNightly ? ["without", "with"] : ["without"])(
       "loses no call in restarts %s epmd",
       SLOW,
