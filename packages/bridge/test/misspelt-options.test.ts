@@ -97,6 +97,12 @@ it("only warns about other unknown keys, and about a near miss beside the right 
   expect(ignored.map(({ fields }) => fields.option)).toEqual(["boundry", "routes[0].owner"]);
 });
 
+it("only warns about a rule's notes and date, but refuses a near miss whatever its value", async () => {
+  expect(problemsOf(rule({ notes: "for the audit", date: "2026-11-02" }), "error")).toEqual([]);
+  expect(problemsOf(rule({ notes: "for the audit", date: "2026-11-02" }), "warning")).toHaveLength(2);
+  expect(problemsOf(rule({ nodess: 7 }), "error")).toEqual([expect.stringContaining("Write nodes instead")]);
+});
+
 it("only warns about a key of the file whose value the program has copied to the right key", async () => {
   const rate = { per_second: 1, perSecond: 1 };
   await using clusters = await start(route({ max_bytes: 100, maxBytes: 100, rate }));

@@ -1,9 +1,24 @@
 import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
+import { type ObjectShape, requireShape } from "@isthmus/wire/internal";
 
 /** The longest delay that a timer supports. With a longer delay, Node.js fires the timer immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
+
+const TEXT = { text: { orFalse: "any" } } as const;
+
+const CALL_SHAPE: ObjectShape = { keys: { timeoutMs: "number", signal: "instance" }, open: true };
+
+export const WORKER_SHAPE: ObjectShape = {
+  keys: { ...TEXT, concurrency: "number", maxQueued: "number" },
+  open: true,
+};
+
+export const SUBSCRIPTION_SHAPE: ObjectShape = {
+  keys: { ...TEXT, signal: "instance", maxWaiting: "number", onGap: "function", schema: "instance" },
+  open: true,
+};
 
 /**
  * Validates `timeoutMs`. A timeout that is too long for a timer is treated as `Infinity`.
@@ -11,15 +26,18 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
  */
 export function withCheckedTimeout<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
->(options: Options): Options {
+>(given: Options): Options {
+  // Every call comes here, so the usual options are not copied.
+  const options = hasDeclaredTypes(given) ? given : requireShape(given, CALL_SHAPE);
   const { timeoutMs = 0, signal } = options;
   if (signal !== undefined) allowManyListeners(signal);
-  if (Number.isNaN(Number(timeoutMs)))
-    throw new IsthmusError(
-      "OPTION_INVALID",
-      `timeoutMs is ${timeoutMs}, but must be a number of milliseconds or Infinity.`,
-    );
   return timeoutMs > MAX_TIMER_MS ? { ...options, timeoutMs: Number.POSITIVE_INFINITY } : options;
+}
+
+function hasDeclaredTypes({ timeoutMs = 0, signal }: { timeoutMs?: unknown; signal?: unknown }): boolean {
+  return (
+    typeof timeoutMs === "number" && !Number.isNaN(timeoutMs) && (signal === undefined || Boolean(signal))
+  );
 }
 
 /** Turns off the warning about too many listeners, for a signal that many calls may share. */

@@ -10,6 +10,7 @@ import {
   type TlsOptions,
 } from "node:tls";
 import { type IsthmusError, parseNodeName } from "@isthmus/wire";
+import { type ObjectShape, type OptionShape, requireShape } from "@isthmus/wire/internal";
 import { handshakeError } from "./errors.ts";
 import { tlsError, UNTRUSTED } from "./tls-errors.ts";
 import { type Pem, type PemKind, pemProblem } from "./tls-pem.ts";
@@ -60,13 +61,37 @@ export interface TlsSide {
   readonly dhparam?: Pem;
 }
 
+/** Describes {@link TlsSide} for `readShape`. */
+export const TLS_SIDE_SHAPE: ObjectShape = {
+  keys: {
+    cert: "bytes",
+    key: "bytes",
+    passphrase: "any",
+    ca: { listOf: "bytes", orOne: true },
+    verify: "flag",
+    failIfNoPeerCert: "flag",
+    serverName: { orFalse: "string" },
+    minVersion: "string",
+    maxVersion: "string",
+    ciphers: "string",
+    honorCipherOrder: "flag",
+    dhparam: "bytes",
+  } satisfies Record<keyof TlsSide, OptionShape>,
+  restricting: ["ca", "minVersion", "ciphers"],
+};
+
+function readSide(side: TlsSide): TlsSide {
+  return requireShape(side, TLS_SIDE_SHAPE, "TLS_OPTIONS_INVALID");
+}
+
 /**
  * Builds the options for `tls.connect`. You still need to add the address, or a connected `socket`.
  * @param peer the node to connect to. Its certificate must be valid for the host in this name, as with
  * `inet_tls_dist`.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`, `NODE_NAME_INVALID`
  */
-export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions {
+export function tlsClientOptions(given: TlsSide, peer: string): ConnectionOptions {
+  const side = readSide(given);
   const name = side.serverName ?? parseNodeName(peer).host;
   return {
     secureContext: secureContext(side),
@@ -82,7 +107,8 @@ export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions
  * certificate, so you must check each connection with {@link tlsPeerProblem}.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`
  */
-export function tlsServerOptions(side: TlsSide): TlsOptions {
+export function tlsServerOptions(given: TlsSide): TlsOptions {
+  const side = readSide(given);
   if (side.cert === undefined) {
     throw invalid("cert and key are required to accept connections");
   }
@@ -99,7 +125,8 @@ export function tlsServerOptions(side: TlsSide): TlsOptions {
 /**
  * Returns an error if the certificate of an incoming connection is not acceptable, and undefined otherwise.
  */
-export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError | undefined {
+export function tlsPeerProblem(socket: TLSSocket, given: TlsSide): IsthmusError | undefined {
+  const side = readSide(given);
   if (!(side.verify ?? true) || socket.authorized) return undefined;
   if (!hasPeerCertificate(socket) && side.failIfNoPeerCert === false) return undefined;
   const cause: unknown = socket.authorizationError;

@@ -6,11 +6,12 @@ import {
   Strangers,
   silentLogger,
 } from "@isthmus/wire";
-import { connectionClock, guarded, guardedLogger, synchronous } from "@isthmus/wire/internal";
+import { connectionClock, guarded, guardedLogger, requireShape, synchronous } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
 import { type AcceptedLink, AcceptingHandshake } from "./handshake.ts";
 import { trunkLimits } from "./limits.ts";
 import { type CheckedLink, checkLink, type LinkOptions, type SessionRequest, TrunkLink } from "./link.ts";
+import { ACCEPT_SHAPE, ACCEPTOR_SHAPE } from "./option-shapes.ts";
 import type { TrunkVersion } from "./protocol.ts";
 import { runHandshake } from "./run-handshake.ts";
 import type { Wire } from "./wire.ts";
@@ -72,7 +73,8 @@ export class TrunkAcceptor {
   readonly #pending: Strangers<ReturnType<typeof runHandshake>>;
   #closed = false;
 
-  constructor(options: AcceptorOptions) {
+  constructor(given: AcceptorOptions) {
+    const options = requireShape(given, ACCEPTOR_SHAPE, "TRUNK_OPTIONS_INVALID");
     this.#options = options;
     this.site = options.site;
     this.#clock = options.clock ?? connectionClock;
@@ -94,7 +96,8 @@ export class TrunkAcceptor {
    * are refused.
    * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
    */
-  accept(options: AcceptOptions): TrunkLink {
+  accept(given: AcceptOptions): TrunkLink {
+    const options = requireShape(given, ACCEPT_SHAPE, "TRUNK_OPTIONS_INVALID");
     const checked = checkLink(this.site, options);
     const { peer, link } = checked;
     if (this.#closed || this.#find(peer, link) !== undefined) {

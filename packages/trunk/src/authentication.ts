@@ -29,8 +29,8 @@ export interface Credentials {
 }
 
 /** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
-export function credentials(options: CredentialOptions): Credentials {
-  requireShape(options, CREDENTIALS_SHAPE, "TRUNK_OPTIONS_INVALID");
+export function credentials(given: CredentialOptions): Credentials {
+  const options = requireShape(given, CREDENTIALS_SHAPE, "TRUNK_OPTIONS_INVALID");
   const { certificate = false } = options;
   if (options.secret === undefined) {
     if (certificate) return { secret: undefined, certificate };

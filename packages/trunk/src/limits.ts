@@ -1,4 +1,6 @@
+import { requireShape } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
+import { LIMITS_SHAPE } from "./option-shapes.ts";
 import { MIN_WINDOW_BYTES } from "./protocol.ts";
 
 /** The buffer size and the timeouts of a link. */
@@ -45,7 +47,7 @@ const SMALLEST: TrunkLimits = {
 
 /** Fills in the defaults and validates the limits. @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
 export function trunkLimits(given: Partial<TrunkLimits> = {}): TrunkLimits {
-  const limits = { ...DEFAULT_TRUNK_LIMITS, ...given };
+  const limits = { ...DEFAULT_TRUNK_LIMITS, ...requireShape(given, LIMITS_SHAPE, "TRUNK_OPTIONS_INVALID") };
   for (const key of Object.keys(SMALLEST) as (keyof TrunkLimits)[]) {
     const value = limits[key];
     if (Number.isSafeInteger(value) && value >= SMALLEST[key]) continue;

@@ -10,7 +10,7 @@ import {
   watchDenied,
 } from "./nats-client.ts";
 import { NatsSubjects } from "./nats-subjects.ts";
-import { natsTarget } from "./nats-target.ts";
+import { natsTarget, readNatsOptions } from "./nats-target.ts";
 import { NatsWire, natsClosed } from "./nats-wire.ts";
 import { CONNECTION_ID_BYTES } from "./protocol.ts";
 
@@ -28,7 +28,8 @@ export interface NatsDialerOptions extends NatsOptions {
  * connection.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
-export function natsDialer(options: NatsDialerOptions): OpenWire {
+export function natsDialer(given: NatsDialerOptions): OpenWire {
+  const options = readNatsOptions(given);
   const names = new NatsSubjects(options.prefix);
   natsTarget(options);
   return async (signal, link) => {

@@ -29,6 +29,11 @@ export interface NatsOptions {
   readonly prefix?: string;
 }
 
+/** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
+export function readNatsOptions<Options extends NatsOptions>(options: Options): Options {
+  return requireShape(options, NATS_SHAPE, "TRUNK_OPTIONS_INVALID");
+}
+
 /**
  * Builds the NATS client's options for the servers and the login. We parse the URLs ourselves, because the
  * client uses only their host and port.
@@ -38,8 +43,7 @@ export function natsTarget(options: NatsOptions): {
   readonly servers: readonly string[];
   readonly tls?: object;
 } {
-  requireShape(options, NATS_SHAPE, "TRUNK_OPTIONS_INVALID");
-  const { servers, token, user, password, tls } = options;
+  const { servers, token, user, password, tls } = readNatsOptions(options);
   const urls = [servers].flat().map(parseServer);
   const logins = new Map(
     urls.map(({ username, password }) => [`${username}:${password}`, { username, password }]),

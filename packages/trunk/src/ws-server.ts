@@ -68,8 +68,8 @@ const REQUEST_MS = 10_000;
  * Listens for remote sites over WebSocket.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID` when it cannot listen, or the certificate is not valid
  */
-export async function startWebSocketListener(options: WebSocketListenerOptions): Promise<WebSocketListener> {
-  requireShape(options, LISTENER_SHAPE, "TRUNK_OPTIONS_INVALID");
+export async function startWebSocketListener(given: WebSocketListenerOptions): Promise<WebSocketListener> {
+  const options = requireShape(given, LISTENER_SHAPE, "TRUNK_OPTIONS_INVALID");
   const { acceptor, host = "0.0.0.0", port = 0, path = "/trunk" } = options;
   const logger = guardedLogger(options.logger ?? silentLogger);
   const webSockets = new WebSocketServer({

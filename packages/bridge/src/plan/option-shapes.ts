@@ -1,9 +1,10 @@
-// The keys of a bridge's options. The configuration file has other spellings and short forms, which programs
+// Describes a bridge's options for `readShape`. The configuration file has other spellings and short forms, which programs
 // copy from the manual. `satisfies` makes the compiler demand a line here for each new option.
 
-import { NODE_TLS_SHAPE } from "@isthmus/core/internal";
-import { LISTENER_SHAPE, NATS_SHAPE } from "@isthmus/trunk/internal";
-import type { ObjectShape, OptionShape } from "@isthmus/wire/internal";
+import { ADDRESS_SHAPE, NODE_TLS_SHAPE } from "@isthmus/core/internal";
+import type { DialOptions } from "@isthmus/trunk";
+import { BACKOFF_SHAPE, LIMITS_SHAPE, LISTENER_SHAPE, NATS_SHAPE } from "@isthmus/trunk/internal";
+import { type ObjectShape, OPT_IN, type OptionShape } from "@isthmus/wire/internal";
 import { OPERATIONS } from "./operations.ts";
 import type {
   AnyBridgeOptions,
@@ -16,8 +17,11 @@ import type {
   PairOptions,
   PolicyRule,
   RemoteClusterOptions,
+  TakeoverOptions,
 } from "./options.ts";
-import type { SiteOptions } from "./trunk-options.ts";
+import type { PeopleOptions } from "./people-options.ts";
+import type { OtlpOptions } from "./tracing-options.ts";
+import type { SiteOptions, TrunkOptions } from "./trunk-options.ts";
 
 type Keys<Options> = Record<keyof Options, OptionShape>;
 /** See `entryId`. */
@@ -26,7 +30,7 @@ type Entry<Options> = Keys<Options & { position: number }>;
 const STRINGS: OptionShape = { listOf: "string" };
 /** For an option that only `true` turns on. Another truthy value would be overlooked. */
 const BOOLEAN: OptionShape = { oneOf: [true, false] };
-const ADDRESS: ObjectShape = { keys: { host: "string", port: "number" }, restricting: ["host"] };
+const ADDRESS: OptionShape = { orFalse: ADDRESS_SHAPE };
 const MODE: OptionShape = { oneOf: ["enforce", "log"], fallback: "enforce" };
 const BALANCE: OptionShape = { oneOf: ["first_up", "round_robin", "least_busy"] };
 
@@ -46,9 +50,11 @@ const TOPOLOGY: ObjectShape = {
     config: "any",
     removal: "any",
     guard: "any",
-    compat: "any",
+    compat: { orFalse: "any" },
   } satisfies Partial<Keys<DiscoveryOptions>>,
   required: ["strategy"],
+  // `@isthmus/strategies` reads the values, and refuses the keys that it does not know.
+  open: true,
 };
 
 const CLUSTER: ObjectShape = {
@@ -58,7 +64,7 @@ const CLUSTER: ObjectShape = {
     clients: BOOLEAN,
     listen: ADDRESS,
     epmd: ADDRESS,
-    embeddedEpmd: "any",
+    embeddedEpmd: { oneOf: ["auto", "always", "never"], fallback: "auto" },
     resolver: "function",
     tls: NODE_TLS_SHAPE,
     hosts: STRINGS,
@@ -67,7 +73,7 @@ const CLUSTER: ObjectShape = {
     site: "string",
     joins: "string",
     as: "string",
-    fixed: "any",
+    fixed: { keys: { link: "string", node: "string", peer: "string" }, required: ["link", "node", "peer"] },
     untrusted: "flag",
     atoms: STRINGS,
     structs: STRINGS,
@@ -91,12 +97,13 @@ const ROUTE: ObjectShape = {
     priority: "number",
     weight: "number",
     maxRunning: "number",
-    funs: "any",
+    funs: OPT_IN,
     // `loadConfig` notes a function's place in its list.
     item: "any",
   } satisfies Entry<AnyRouteOptions & { item: number }>,
   required: ["from", "to"],
   restricting: [...CONTENT_LIMITS, "nodes", "ready", "maxRunning"],
+  neverEmpty: ["operations"],
 };
 
 const MIRROR: ObjectShape = {
@@ -107,11 +114,12 @@ const MIRROR: ObjectShape = {
     as: "string",
     ports: { keys: { from: "number", to: "number" }, required: ["from", "to"] },
     max: "number",
-    numbered: "any",
+    numbered: OPT_IN,
     position: "any",
   } satisfies Entry<MirrorOptions>,
   required: ["from", "to"],
   restricting: ["nodes", "ports", "max"],
+  neverEmpty: ["nodes"],
 };
 
 const GROUP: ObjectShape = {
@@ -139,6 +147,7 @@ const GROUP: ObjectShape = {
     "maxMembers",
     "maxMembersPerGroup",
   ],
+  neverEmpty: ["topics", "exceptTopics", "dispatchers"],
 };
 
 const PAIR: ObjectShape = {
@@ -148,8 +157,11 @@ const PAIR: ObjectShape = {
     visible: BOOLEAN,
     position: "any",
   } satisfies Entry<PairOptions>,
-  required: ["clusters"],
+  required: ["clusters", "trust"],
 };
+
+/** A rule that lacks one of these lists applies to more signals. */
+const RULE_LISTS = ["from", "to", "fromNodes", "toNodes", "names", "rpc", "groups", "nodes"];
 
 const RULE: ObjectShape = {
   keys: {
@@ -162,28 +174,18 @@ const RULE: ObjectShape = {
     fromNodes: STRINGS,
     toNodes: STRINGS,
     names: STRINGS,
-    pid: "flag",
+    pid: BOOLEAN,
     rpc: STRINGS,
     groups: STRINGS,
     nodes: STRINGS,
     balance: BALANCE,
-    funs: "any",
-    records: "any",
+    funs: OPT_IN,
+    records: OPT_IN,
     audit: "flag",
     trace: "flag",
   } satisfies Entry<PolicyRule>,
-  restricting: [
-    ...CONTENT_LIMITS,
-    "from",
-    "to",
-    "fromNodes",
-    "toNodes",
-    "names",
-    "rpc",
-    "groups",
-    "nodes",
-    "audit",
-  ],
+  restricting: [...CONTENT_LIMITS, ...RULE_LISTS, "audit"],
+  neverEmpty: [...RULE_LISTS, "operations", "pid"],
 };
 
 const LIMITS = {
@@ -194,23 +196,53 @@ const LIMITS = {
   maxBroadcastBytes: "number",
 } as const satisfies Keys<BridgeLimits>;
 
-const SITE_LIMITS = {
-  windowBytes: "number",
-  keepAliveMs: "number",
-  silenceMs: "number",
-  graceMs: "number",
-  handshakeMs: "number",
-} as const satisfies Keys<NonNullable<SiteOptions["limits"]>>;
-
 const SITE: ObjectShape = {
   keys: {
-    secret: "any",
+    secret: "bytes",
     certificate: "flag",
     open: { listOf: "function" },
-    backoff: "any",
-    limits: { keys: SITE_LIMITS, restricting: Object.keys(SITE_LIMITS) },
-  } satisfies Keys<SiteOptions>,
+    backoff: BACKOFF_SHAPE,
+    limits: { keys: LIMITS_SHAPE.keys, restricting: Object.keys(LIMITS_SHAPE.keys) },
+    // See `laptopOptions`.
+    onPeer: "function",
+    replace: OPT_IN,
+  } satisfies Keys<SiteOptions & Pick<DialOptions, "onPeer" | "replace">>,
   restricting: ["secret", "certificate", "limits"],
+};
+
+const TRUNK: ObjectShape = {
+  keys: {
+    site: "string",
+    listen: LISTENER_SHAPE,
+    nats: NATS_SHAPE,
+    sites: { mapOf: SITE },
+  } satisfies Keys<TrunkOptions>,
+};
+
+const PEOPLE: ObjectShape = {
+  keys: {
+    cluster: "string",
+    record: "string",
+    allow: { mapOf: { keys: { secret: "bytes" }, required: ["secret"] } },
+  } satisfies Keys<PeopleOptions>,
+  required: ["cluster", "record", "allow"],
+};
+
+const OTLP: ObjectShape = {
+  keys: {
+    url: "any",
+    headers: { mapOf: "any" },
+    resource: { mapOf: "any" },
+    gzip: OPT_IN,
+    timeoutMs: "number",
+    tls: { keys: { ca: "any", cert: "any", key: "any" }, open: true },
+  } satisfies Keys<OtlpOptions>,
+  open: true,
+};
+
+const TAKEOVER: ObjectShape = {
+  keys: { secret: "bytes", store: "instance" } satisfies Keys<TakeoverOptions>,
+  required: ["secret", "store"],
 };
 
 /** What `loadConfig` returns besides the bridge's options. Its result may be passed as it is. */
@@ -243,19 +275,20 @@ export const RELOAD_SHAPE: ObjectShape = {
       policyMode: MODE,
       boundary: "any",
       limits: { keys: LIMITS, restricting: Object.keys(LIMITS) },
-      silentAfterMs: "any",
+      silentAfterMs: "number",
       pool: { keys: { name: "any", rolloutCheck: "flag" } },
-      trunk: { keys: { site: "string", listen: LISTENER_SHAPE, nats: NATS_SHAPE, sites: { mapOf: SITE } } },
-      people: { keys: { cluster: "any", record: "any", allow: "any" } },
-      tracing: { keys: { sample: "any", otlp: "any" } },
-      logger: "any",
-      clock: "any",
-      stateFile: "any",
-      takeover: "any",
-      replacesOthers: "flag",
+      trunk: TRUNK,
+      people: PEOPLE,
+      tracing: { keys: { sample: "number", otlp: OTLP } },
+      logger: "instance",
+      clock: "instance",
+      stateFile: "string",
+      takeover: TAKEOVER,
+      replacesOthers: OPT_IN,
     } satisfies Keys<AnyBridgeOptions>),
   },
   restricting: ["boundary", "policy", "limits"],
+  neverEmpty: ["boundary", "policy"],
 };
 
 export const BRIDGE_SHAPE: ObjectShape = { ...RELOAD_SHAPE, required: ["clusters", "routes"] };

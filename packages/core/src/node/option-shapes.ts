@@ -1,42 +1,75 @@
-// The options that protect a node, which must not be overlooked because of their spelling.
-import type { TlsSide } from "@isthmus/dist-handshake";
-import type { ObjectShape, OptionShape } from "@isthmus/wire/internal";
+// Describes a node's options for `readShape`. `satisfies` makes the compiler demand a line for each new option.
+import { TLS_SIDE_SHAPE } from "@isthmus/dist-handshake/internal";
+import { type ObjectShape, OPT_IN, type OptionShape } from "@isthmus/wire/internal";
+import type { ProcessTableOptions } from "../calls/process-table.ts";
+import type { ConnectionLimits } from "../net/connection.ts";
+import type { NodeOptions } from "./options.ts";
 
-/** Describes the TLS options for dialing or for accepting. */
-export const TLS_SIDE_SHAPE: ObjectShape = {
-  keys: {
-    cert: "any",
-    key: "any",
-    passphrase: "any",
-    ca: "any",
-    verify: "any",
-    failIfNoPeerCert: "any",
-    serverName: "any",
-    minVersion: "any",
-    maxVersion: "any",
-    ciphers: "any",
-    honorCipherOrder: "any",
-    dhparam: "any",
-  } satisfies Record<keyof TlsSide, OptionShape>,
-  restricting: ["ca", "minVersion", "ciphers"],
-};
-
-/** Describes a node's `tls` option for `checkShape`. */
+/** Describes a node's `tls` option. */
 export const NODE_TLS_SHAPE: ObjectShape = {
   keys: { dial: TLS_SIDE_SHAPE, accept: TLS_SIDE_SHAPE, checkNames: { oneOf: [true, false] } },
   restricting: ["dial", "accept", "checkNames"],
 };
 
+/** Describes the address of a listener or of an epmd. */
+export const ADDRESS_SHAPE: ObjectShape = { keys: { host: "string", port: "number" }, restricting: ["host"] };
+
+const LIMITS: ObjectShape = {
+  keys: {
+    maxFrameBytes: "number",
+    oversized: { oneOf: ["close", "skip"], fallback: "close" },
+    highWaterBytes: "number",
+    maxBacklogBytes: "number",
+    backlogs: "instance",
+    stallMs: "number",
+    gatherMs: "number",
+    fragments: {
+      keys: { maxOpenSequences: "number", maxFragmentBytes: "number", room: "instance" },
+      open: true,
+    },
+  } satisfies Record<keyof ConnectionLimits, OptionShape>,
+  restricting: ["maxFrameBytes", "maxBacklogBytes"],
+  open: true,
+};
+
+const PROCESSES: ObjectShape = {
+  keys: {
+    maxProcesses: "number",
+    maxQueuedPerNode: "number",
+    maxRelationsPerNode: "number",
+    terms: "instance",
+    io: "instance",
+  } satisfies Record<keyof ProcessTableOptions, OptionShape>,
+  open: true,
+};
+
 export const NODE_SHAPE: ObjectShape = {
   keys: {
-    listen: { keys: { host: "any", port: "any" }, restricting: ["host"] },
-    allow: "function",
+    name: "any",
+    cookie: "any",
+    listen: { orFalse: ADDRESS_SHAPE },
+    // It has short forms too, so `epmdAddress` reads it.
+    epmd: { orFalse: "any" },
+    resolver: "function",
+    allow: "method",
+    replaces: "function",
     tls: NODE_TLS_SHAPE,
-    limits: {
-      keys: { maxFrameBytes: "number", maxBacklogBytes: "number" },
-      restricting: ["maxFrameBytes", "maxBacklogBytes"],
-    },
+    tickTimeSeconds: "number",
+    tickIntensity: "number",
+    setupTimeoutMs: "number",
+    creation: "number",
+    flags: "bigint",
+    limits: LIMITS,
     maxPendingHandshakes: "number",
-  },
+    maxDialling: "number",
+    maxQueuedPerNode: "number",
+    processes: PROCESSES,
+    showValuesInErrors: OPT_IN,
+    router: "instance",
+    logger: "instance",
+    clock: "instance",
+  } satisfies Record<keyof NodeOptions, OptionShape>,
   restricting: ["listen", "allow", "tls", "limits", "maxPendingHandshakes"],
+  // Programs spread their own settings into these options.
+  open: true,
 };

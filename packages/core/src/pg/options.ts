@@ -1,6 +1,13 @@
 import type { Atom, Pid } from "@isthmus/etf";
 import { boundedLogger, type Clock, type Logger, stderrLogger } from "@isthmus/wire";
-import { connectionClock, guarded, synchronous } from "@isthmus/wire/internal";
+import {
+  connectionClock,
+  guarded,
+  type ObjectShape,
+  type OptionShape,
+  requireShape,
+  synchronous,
+} from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { keyOf, plainKeyOf } from "./group-key.ts";
@@ -48,11 +55,26 @@ export interface PgOptions {
   readonly clock?: Clock;
 }
 
+const PG_SHAPE: ObjectShape = {
+  keys: {
+    scope: "any",
+    maxMembersPerNode: "number",
+    maxNameBytesPerNode: "number",
+    plainNames: "flag",
+    discoverIntervalMs: "number",
+    hides: "function",
+    logger: "instance",
+    clock: "instance",
+  } satisfies Record<keyof PgOptions, OptionShape>,
+  open: true,
+};
+
 /** {@link PgOptions} with the defaults filled in. */
 export type CompletePgOptions = ReturnType<typeof completeOptions>;
 
 /** @throws IsthmusError `OPTION_INVALID` */
-export function completeOptions(options: PgOptions) {
+export function completeOptions(given: PgOptions) {
+  const options = requireShape(given, PG_SHAPE);
   const clock = options.clock ?? connectionClock;
   const logger = boundedLogger(options.logger ?? stderrLogger, clock);
   return {

@@ -1,0 +1,76 @@
+// The only code that sees a program's own options. It makes a copy that has the declared types, and checks
+// that copy. So the value that was checked is the value that the bridge uses, even if the program changes its
+// object later.
+
+import { pathText, stderrLogger } from "@isthmus/wire";
+import { guardedLogger, type ObjectShape, readShape } from "@isthmus/wire/internal";
+import { bridgeError } from "../errors.ts";
+import { findErrors } from "./check-options.ts";
+import { BRIDGE_SHAPE, RELOAD_SHAPE } from "./option-shapes.ts";
+import type { AnyBridgeOptions } from "./options.ts";
+import type { AnyCheckedOptions, OptionProblem } from "./problems.ts";
+
+/** A copy of a program's options, and what is wrong with them. The copy is usable only without errors. */
+export interface ReadOptions {
+  readonly options: AnyCheckedOptions;
+  readonly errors: readonly OptionProblem[];
+  /** The keys and values that have no effect. */
+  readonly warnings: readonly OptionProblem[];
+}
+
+/** A reload that leaves out one of these options removes it. It keeps the others. */
+const ALWAYS_REPLACED = ["mirrors", "groups", "policy", "policyMode"];
+
+/**
+ * Reads the options for the start of a bridge.
+ * @param onStep called for each error. It can end the work by throwing.
+ */
+export function readOptions(given: object, onStep?: () => void): ReadOptions {
+  return checked(copy(given, BRIDGE_SHAPE), onStep);
+}
+
+/** Reads the options of a reload, and merges them with the bridge's current options. */
+export function readChanges(current: AnyBridgeOptions, changes: object): ReadOptions {
+  const read = copy(changes, RELOAD_SHAPE);
+  if (read.errors.length > 0) return read;
+
+  // A key that is present but empty removes its option.
+  const kept = Object.entries(current).filter(
+    ([key]) => !ALWAYS_REPLACED.includes(key) && !(key in Object(changes)),
+  );
+  const required = { clusters: current.clusters, routes: [] };
+  return checked({ ...read, options: { ...required, ...Object.fromEntries(kept), ...read.options } });
+}
+
+/**
+ * Returns the options that were read, and logs their warnings.
+ * @throws IsthmusError `BRIDGE_OPTIONS_INVALID` with every error; `context.problems` has the list
+ */
+export function requireValid({ options, errors, warnings }: ReadOptions): AnyBridgeOptions {
+  if (errors.length > 0) {
+    const texts = errors.map(({ path, message }) => `${pathText(path)} ${message}`);
+    throw bridgeError("BRIDGE_OPTIONS_INVALID", `The bridge's options are invalid: ${texts.join(" ")}`, {
+      context: { problems: errors },
+    });
+  }
+
+  // A bridge without a logger is silent otherwise, but this is a mistake in the program.
+  const logger = guardedLogger(options.logger ?? stderrLogger);
+  for (const { path, message } of warnings)
+    logger.warn({ option: pathText(path), reason: `It ${message}` }, "option ignored");
+  return options;
+}
+
+function copy(given: object, shape: ObjectShape): ReadOptions {
+  const errors: OptionProblem[] = [];
+  const warnings: OptionProblem[] = [];
+  const options = readShape(given, shape, [], {
+    error: (path, message) => void errors.push({ path, message, severity: "error" }),
+    warning: (path, message) => void warnings.push({ path, message, severity: "warning", name: "misread" }),
+  });
+  return { options: options as AnyCheckedOptions, errors, warnings };
+}
+
+function checked(read: ReadOptions, onStep?: () => void): ReadOptions {
+  return read.errors.length > 0 ? read : { ...read, errors: findErrors(read.options, onStep) };
+}
