@@ -108,22 +108,25 @@ describe("the options that decide what crosses", () => {
     expect(await WAYS["at a start"](SAMPLE)).toEqual(["plain"]);
   });
 
-  it.each(Object.keys(WAYS))("are refused or do what they say %s", { tags: ["long"] }, async (way) => {
-    for (const path of PATHS) {
-      const outcomes = new Map();
-      for (const value of ODD) {
-        const label = `${path.join(".")}: ${JSON.stringify(value)}`;
-        const crossed = await WAYS[way](withValue(SAMPLE, path, value), label);
-        outcomes.set(value, crossed);
-        if (crossed === undefined) continue;
+  describe.each(Object.keys(WAYS))("%s", { tags: ["long"] }, (way) => {
+    it.each(PATHS.map((path) => [path.join("."), path]))(
+      "%s is refused or does what it says",
+      async (_, path) => {
+        const outcomes = new Map();
+        for (const value of ODD) {
+          const label = `${path.join(".")}: ${JSON.stringify(value)}`;
+          const crossed = await WAYS[way](withValue(SAMPLE, path, value), label);
+          outcomes.set(value, crossed);
+          if (crossed === undefined) continue;
 
-        const leftOut = outcomes.get(undefined) ?? ["plain"];
-        if (value === null || value === false) expect(crossed, label).toEqual(leftOut);
-        // A string can be a name, and 0 can be a limit. Neither may allow more than the sample does.
-        else if (value !== undefined)
-          expect(leftOut.concat(meantToAllow(path)), label).toEqual(expect.arrayContaining(crossed));
-      }
-    }
+          const leftOut = outcomes.get(undefined) ?? ["plain"];
+          if (value === null || value === false) expect(crossed, label).toEqual(leftOut);
+          // A string can be a name, and 0 can be a limit. Neither may allow more than the sample does.
+          else if (value !== undefined)
+            expect(leftOut.concat(meantToAllow(path)), label).toEqual(expect.arrayContaining(crossed));
+        }
+      },
+    );
   });
 
   /** A deny rule for another name or node no longer applies to shop2, and a dry run enforces nothing. */

@@ -80,7 +80,9 @@ it("ready() fails while no node is connected, and a subscription that cannot wor
   const { fake, open } = await startFake();
   const shop = await open();
   expect(() => shop.subscribe("MyApp.PubSub", 42 as never)).toThrow("The topic must be a string");
-  expect(() => shop.subscribe("MyApp.PubSub", "a", { maxWaiting: Number.NaN })).toThrow("maxWaiting is NaN");
+  expect(() => shop.subscribe("MyApp.PubSub", "a", { maxWaiting: Number.NaN })).toThrow(
+    "maxWaiting must be a number",
+  );
   await fake.close();
   await expect.poll(() => shop.node.nodes()).toEqual([]);
   await expect(shop.subscribe("MyApp.PubSub", "orders").ready()).rejects.toMatchObject({

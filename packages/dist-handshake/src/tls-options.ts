@@ -125,9 +125,8 @@ export function tlsServerOptions(given: TlsSide): TlsOptions {
 /**
  * Returns an error if the certificate of an incoming connection is not acceptable, and undefined otherwise.
  */
-export function tlsPeerProblem(socket: TLSSocket, given: TlsSide): IsthmusError | undefined {
-  const side = readSide(given);
-  if (!(side.verify ?? true) || socket.authorized) return undefined;
+export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError | undefined {
+  if (side.verify === false || socket.authorized) return undefined;
   if (!hasPeerCertificate(socket) && side.failIfNoPeerCert === false) return undefined;
   const cause: unknown = socket.authorizationError;
   const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : cause;

@@ -3,10 +3,13 @@
 import { checkOptions } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { startNode } from "@isthmus/core";
-import { startEpmdServer } from "@isthmus/epmd-client";
+import { tlsClientOptions } from "@isthmus/dist-handshake";
+import { startEpmdServer, staticResolver } from "@isthmus/epmd-client";
 import { startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
-import { expect, it } from "vitest";
+import { silentLogger } from "@isthmus/wire";
+import { describe, expect, it } from "vitest";
 import { STARTER } from "../../../test/support/guides.ts";
+import { NODE_SHAPE } from "../../core/src/node/option-shapes.ts";
 import { parseConfig } from "../src/config/config.ts";
 import { LEASES, POOL, RUN, WEB } from "./config/complete-files.ts";
 
@@ -45,3 +48,62 @@ it.each([RUN.replace("${LEASE}", LEASES[0]), POOL, WEB, STARTER])(
     expect(checkOptions(config).filter(({ message }) => message.startsWith("is not"))).toEqual([]);
   },
 );
+
+describe("the libraries count null and false as left out", () => {
+  const keysOf = (shape) => Object.keys(shape.keys).filter((key) => key !== "name" && key !== "cookie");
+
+  it.each([null, false])("in the options of a node and a client: %s", async (empty) => {
+    const all = (shape) => Object.fromEntries(keysOf(shape).map((key) => [key, empty]));
+    await using server = await node({
+      ...all(NODE_SHAPE),
+      epmd: false,
+      listen: { host: "127.0.0.1", port: empty },
+      limits: all(NODE_SHAPE.keys.limits),
+      processes: all(NODE_SHAPE.keys.processes),
+    });
+    server.serve("echo", { call: (request) => request });
+
+    const options = { timeoutMs: empty, signal: empty };
+    await using client = await connect(server.name, {
+      ...options,
+      ...Object.fromEntries(["tls", "name", "profile", "balance", "logger"].map((key) => [key, empty])),
+      cookie: "c",
+      resolver: staticResolver({ [server.name]: { port: server.port } }),
+    });
+    expect(await client.server("echo", options).call(7)).toBe(7);
+    expect(await client.node.call({ name: "echo", node: server.name }, 7, options)).toBe(7);
+  });
+
+  it.each([null, 0, ""])("so that verify: %j keeps TLS verifying", (verify) => {
+    expect(() => tlsClientOptions({ verify }, "a@h")).toThrow("ca is missing");
+  });
+
+  it.each([null, false])("except for the CAs that a trunk's listener demands: %s", async (ca) => {
+    await expect(
+      startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tls: { cert: "a", key: "b", ca } }),
+    ).rejects.toThrow("tls.ca is empty");
+  });
+});
+
+it("a node calls allow as a method, and ignores later changes of its options", async () => {
+  class Options {
+    name = "a@127.0.0.1";
+    cookie = "c";
+    epmd = false;
+    listen = { host: "127.0.0.1" };
+    logger = silentLogger;
+    #allowed = ["b@127.0.0.1"];
+    allow(peer) {
+      return this.#allowed.includes(peer);
+    }
+  }
+  const options = new Options();
+  await using server = await startNode(options);
+  options.allow = () => true;
+
+  const resolver = staticResolver({ [server.name]: { port: server.port } });
+  await using allowed = await node({ name: "b@127.0.0.1", resolver });
+  await using stranger = await node({ name: "c@127.0.0.1", resolver, logger: silentLogger });
+  await allowed.connect(server.name);
+  await expect(stranger.connect(server.name)).rejects.toMatchObject({ code: "HANDSHAKE_NOT_ALLOWED" });
+});

@@ -120,7 +120,9 @@ export function requireShape<Options>(
   shape: ObjectShape,
   code = "OPTION_INVALID",
 ): Options {
-  return readShape(options || {}, shape, [], {
+  // Released programs pass harmless values in place of optional options, as in `startPg(node, "pg")`.
+  const isIgnored = !options || (shape.open && typeof options !== "object");
+  return readShape(isIgnored ? {} : options, shape, [], {
     error(path, message) {
       const option = pathText(path);
       const subject = option === "" ? "The object with the options" : `The option ${option}`;

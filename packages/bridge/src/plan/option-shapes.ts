@@ -217,6 +217,7 @@ const TRUNK: ObjectShape = {
     nats: NATS_SHAPE,
     sites: { mapOf: SITE },
   } satisfies Keys<TrunkOptions>,
+  required: ["site"],
 };
 
 const PEOPLE: ObjectShape = {
