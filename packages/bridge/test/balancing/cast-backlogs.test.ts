@@ -137,3 +137,22 @@ describe.each(SIZES)("with %i nodes and %i cast functions", (nodeCount, castFunc
     expectEven(await scene.run(15, { hasCalls: false }));
   });
 });
+
+// With two nodes, one broken node is half of them, and nothing tells which of the two is the odd one.
+describe("with three nodes", () => {
+  it("a node on which only the casts fail at once attracts none from busy nodes", async () => {
+    await using scene = await startScene(3, 1);
+    scene.databases.fill(scene.longCasts);
+    scene.databases[ODD] = (i) => (i === CALLED ? OK : declines());
+    expectEven(await scene.settledShares());
+  });
+
+  it("two nodes with a stalled database get few", { tags: ["long"] }, async () => {
+    await using scene = await startScene(3, 1);
+    scene.databases[0] = hangs;
+    scene.databases[ODD] = hangs;
+    const shares = await scene.settledShares();
+    expect(shares[0]).toBeLessThanOrEqual(15);
+    expect(shares[ODD]).toBeLessThanOrEqual(15);
+  });
+});
