@@ -86,6 +86,22 @@ it.each([1, 256, -1, 2 ** 40])("an exit with a stack trace whose arity is %d cou
   expect(encode(cross(ofFunction))).toEqual(encode(termOf("{ref, exit, {ok, []}}")));
 });
 
+it.each([
+  ["[]", false],
+  ["[65, 66]", false],
+  ["[{line, 1}]", false],
+  ['<<"try later">>', true],
+  ["ok", true],
+  ["{ok, 1}", true],
+])("a tuple of two atoms, a large integer and %s stays in an exit reason: %s", (last, stays) => {
+  for (const integer of [503, -1, 2 ** 40]) {
+    const reason = `{ok, {ok, error, ${integer}, ${last}}}`;
+    const body = copied(termOf(reason));
+    keepKindOfCrash(body, true);
+    expect(body.out.take()).toEqual(copied(termOf(stays ? reason : "{ok, []}")).out.take());
+  }
+});
+
 describe("a server's exit reason", () => {
   const cleaned = (text: string, isUntrusted: boolean): Buffer => {
     const body = copied(termOf(text, { raw: RAW }));
