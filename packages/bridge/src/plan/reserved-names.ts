@@ -1,3 +1,5 @@
+import { type Atom, atom } from "@isthmus/etf";
+
 /**
  * The names that OTP 25 to 29 and Elixir register. A message to one of these processes can take control of
  * its node, so patterns in routes and `allow` rules never match them. To allow such a process, the
@@ -38,3 +40,6 @@ export const RESERVED_NAMES: ReadonlySet<string> = new Set(
     "Elixir.Logger.Supervisor Elixir.Mix.Supervisor elixir_code_server elixir_config elixir_sup",
   ].flatMap((names) => names.split(" ")),
 );
+
+/** The name of the server with which a bridge answers other bridges' checks for duplicate groups. */
+export const DUPLICATE_CHECK: Atom = atom("isthmus_groups");
