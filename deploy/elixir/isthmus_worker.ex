@@ -386,6 +386,7 @@ defmodule Isthmus.Worker.Attempt do
 
       {^ref, last} ->
         Process.demonitor(ref, [:flush])
+        release(attempt)
         last
 
       {:DOWN, ^ref, _, _, reason} ->
@@ -419,11 +420,17 @@ defmodule Isthmus.Worker.Attempt do
 
   @doc "Aborts the handler's signal, unless the attempt has ended, and removes its answers from the mailbox."
   @spec cancel(t, :timeout | :shutdown) :: :ok
-  def cancel(%{pid: pid, ref: ref, id: id}, reason) do
+  def cancel(%{pid: pid, ref: ref, id: id} = attempt, reason) do
     Process.demonitor(ref, [:flush])
     if id, do: send(pid, {:cancel, id}), else: Process.exit(pid, reason)
+    # A replica that has let a call time out is probably still busy with it.
+    if reason != :timeout, do: release(attempt)
     flush(ref)
   end
+
+  # The caller sends this itself, so that it arrives before the caller's next call. A pool counts its own requests.
+  defp release(%{id: nil, pid: courier, replica: replica}), do: Cluster.release(courier, replica)
+  defp release(_attempt), do: :ok
 
   defp flush(ref) do
     receive do
@@ -537,7 +544,7 @@ defmodule Isthmus.Worker.Cluster do
   @spec member?(term, pid) :: boolean
   def member?(group, replica), do: replica in :pg.get_members(@scope, group)
 
-  @doc "Returns the least busy of `replicas`, and counts a call to it for as long as `courier` lives."
+  @doc "Returns the least busy of `replicas`, and counts a call to it until `courier` exits or is released."
   @spec assign(pid, [pid, ...]) :: pid
   def assign(courier, replicas) do
     GenServer.call(__MODULE__, {:assign, courier, replicas}, :infinity)
@@ -545,6 +552,10 @@ defmodule Isthmus.Worker.Cluster do
     # The counter is restarting, or the application has started the scope by itself.
     :exit, _ -> least_busy(for replica <- replicas, do: {replica, 0})
   end
+
+  @doc "Stops counting a call at once. The courier's exit could arrive later than the caller's next call."
+  @spec release(pid, pid) :: :ok
+  def release(courier, replica), do: GenServer.cast(__MODULE__, {:release, courier, replica})
 
   @doc "Chooses at random among the replicas with the lowest load, so that the nodes of a cluster do not all pick the same."
   @spec least_busy([{pid, integer}, ...]) :: pid
@@ -558,23 +569,31 @@ defmodule Isthmus.Worker.Cluster do
   @impl true
   def init(nil), do: {:ok, %{}}
 
+  # The state maps each busy replica to the set of its couriers.
   @impl true
-  def handle_call({:assign, courier, replicas}, _from, loads) do
-    replica = least_busy(for replica <- replicas, do: {replica, Map.get(loads, replica, 0)})
+  def handle_call({:assign, courier, replicas}, _from, calls) do
+    replica = least_busy(for replica <- replicas, do: {replica, MapSet.size(couriers(calls, replica))})
     :erlang.monitor(:process, courier, tag: {:ended, replica})
-    {:reply, replica, Map.update(loads, replica, 1, &(&1 + 1))}
+    {:reply, replica, Map.put(calls, replica, MapSet.put(couriers(calls, replica), courier))}
   end
 
   @impl true
-  def handle_info({{:ended, replica}, _, _, _, :timeout}, loads) do
-    Process.send_after(self(), {:release, replica}, @penalty_ms)
-    {:noreply, loads}
+  def handle_cast({:release, courier, replica}, calls), do: {:noreply, without(calls, courier, replica)}
+
+  @impl true
+  def handle_info({{:ended, replica}, _, _, courier, :timeout}, calls) do
+    Process.send_after(self(), {:release, courier, replica}, @penalty_ms)
+    {:noreply, calls}
   end
 
-  def handle_info({{:ended, replica}, _, _, _, _}, loads), do: handle_info({:release, replica}, loads)
+  def handle_info({{:ended, replica}, _, _, courier, _}, calls), do: {:noreply, without(calls, courier, replica)}
+  def handle_info({:release, courier, replica}, calls), do: {:noreply, without(calls, courier, replica)}
 
-  def handle_info({:release, replica}, loads) do
-    {:noreply, if(loads[replica] == 1, do: Map.delete(loads, replica), else: Map.update!(loads, replica, &(&1 - 1)))}
+  defp couriers(calls, replica), do: Map.get(calls, replica, MapSet.new())
+
+  defp without(calls, courier, replica) do
+    others = MapSet.delete(couriers(calls, replica), courier)
+    if MapSet.size(others) == 0, do: Map.delete(calls, replica), else: Map.put(calls, replica, others)
   end
 end
 

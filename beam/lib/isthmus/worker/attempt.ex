@@ -74,6 +74,7 @@ defmodule Isthmus.Worker.Attempt do
 
       {^ref, last} ->
         Process.demonitor(ref, [:flush])
+        release(attempt)
         last
 
       {:DOWN, ^ref, _, _, reason} ->
@@ -107,11 +108,17 @@ defmodule Isthmus.Worker.Attempt do
 
   @doc "Aborts the handler's signal, unless the attempt has ended, and removes its answers from the mailbox."
   @spec cancel(t, :timeout | :shutdown) :: :ok
-  def cancel(%{pid: pid, ref: ref, id: id}, reason) do
+  def cancel(%{pid: pid, ref: ref, id: id} = attempt, reason) do
     Process.demonitor(ref, [:flush])
     if id, do: send(pid, {:cancel, id}), else: Process.exit(pid, reason)
+    # A replica that has let a call time out is probably still busy with it.
+    if reason != :timeout, do: release(attempt)
     flush(ref)
   end
+
+  # The caller sends this itself, so that it arrives before the caller's next call. A pool counts its own requests.
+  defp release(%{id: nil, pid: courier, replica: replica}), do: Cluster.release(courier, replica)
+  defp release(_attempt), do: :ok
 
   defp flush(ref) do
     receive do
