@@ -1,6 +1,12 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { postgres } from "@isthmus/strategies/postgres";
 import pg from "pg";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { isthmus } from "../../packages/isthmus/test/cli/support/isthmus.ts";
+import { startBeam } from "../support/beam.ts";
+import { startEpmd } from "../support/epmd.ts";
 import { type Postgres, startPostgres } from "../support/postgres.ts";
 import { Shop } from "./shop.ts";
 
@@ -31,6 +37,28 @@ async function heartbeats(payload: string): Promise<() => Promise<void>> {
     await ended;
   };
 }
+
+it("the first node of a cluster passes its dry run if the database answers, and only then", async () => {
+  const epmd = await startEpmd();
+  onTestFinished(() => epmd.stop());
+  const node = { name: "first@127.0.0.1", cookie: "cookie-of-the-first-node" };
+  const beam = await startBeam({ ...node, epmdPort: epmd.port });
+  onTestFinished(() => beam.stop());
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-dry-run-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+
+  const dryRun = (url: string, ...flags: string[]) => {
+    const file = join(folder, "form.yaml");
+    const topology = { strategy: "postgres", config: { url, heartbeat_interval: 200 } };
+    writeFileSync(file, JSON.stringify({ node, topologies: { shop: topology } }), { mode: 0o600 });
+    return isthmus(["form", "--dry-run", ...flags, file], { ERL_EPMD_PORT: String(epmd.port) });
+  };
+  expect(await dryRun(server.url)).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining("no other node discovered"),
+  });
+  expect(await dryRun(`${server.url}_misspelt`, "--timeout", "2")).toMatchObject({ status: 1 });
+});
 
 it("nodes are connected until they are silent or say goodbye, and stay while the server is away", async () => {
   const [two, three] = ["127.0.0.2", "127.0.0.3"] as const;

@@ -26,6 +26,8 @@ export interface DiscoveredOnce {
    * proves nothing.
    */
   readonly ifEmpty: IsthmusError | undefined;
+  /** Whether the heartbeats go through a server, so that a successful answer shows that it was reached. */
+  readonly hasServer: boolean;
 }
 
 /** What to check when a strategy that listens to heartbeats hears none. */
@@ -49,8 +51,9 @@ export async function discoverOnce(
   const { strategyName: name, options = {} } = factory;
   const advice = SILENCE_ADVICE.get(name);
   const listeningMs = advice ? Number(readOptions(name, options, topology.config)["heartbeatInterval"]) : 0;
-  const silence = `No node sent a heartbeat within ${listeningMs} ms. Check that the nodes are running, ${advice}.`;
+  const silence = `No node sent a heartbeat within ${listeningMs} ms. Check that the nodes are running, ${advice}. If their heartbeat_interval is longer, set the same one here.`;
   const ifEmpty = advice === undefined ? undefined : isthmusError("DISCOVERY_SILENT", silence);
+  const meaning = { ifEmpty, hasServer: name === "postgres" };
 
   const strategy = withCookies(factory.from(topology.config), cookies);
   const ended = new AbortController();
@@ -70,11 +73,11 @@ export async function discoverOnce(
 
   try {
     const answer = await within(timeoutMs + listeningMs, result);
-    if (answer === TIMED_OUT) return { answer: failure, ifEmpty };
-    if (!answer.ok) return { answer, ifEmpty };
+    if (answer === TIMED_OUT) return { answer: failure, ...meaning };
+    if (!answer.ok) return { answer, ...meaning };
     // Bridges before 0.10.0 announce their made-up names, which nobody can dial.
     const nodes = [...new Set(answer.nodes)].filter((node) => node !== self && !isMadeUpName(node));
-    return { answer: { ...answer, nodes }, ifEmpty };
+    return { answer: { ...answer, nodes }, ...meaning };
   } finally {
     ended.abort();
     // A custom strategy may never finish stopping, which must not keep the result from the user.

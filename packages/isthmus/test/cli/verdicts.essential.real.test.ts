@@ -91,6 +91,15 @@ describe("check --connect", () => {
     await expectFailure(["check", "--connect", bridgeFile(await gossipOf())], "No node sent a heartbeat");
   });
 
+  it("only warns of a silent gossip if another source has nodes", async () => {
+    const listed = { strategy: "epmd", config: { hosts: NODES } };
+    const file = bridgeFile({ topologies: { listed, silent: await gossipOf() } });
+    const { status, text } = await run("check", "--connect", file);
+
+    expect(text).toMatch(/warning: shop: topology silent has found no node.*heartbeat_interval/);
+    expect(status).toBe(0);
+  });
+
   it("warns of a cluster that has scaled to zero, and fails only if a route leads there", async () => {
     const nobody = { strategy: "epmd", config: { hosts: [] } };
     const route = { function: "lists:sum/1", nodes: "*" };

@@ -62,7 +62,7 @@ export function needsOf(config: BridgeConfig): Need[] {
       routeNeeds(route, isRemote(config.clusters[route.to]!), ids[i] !== ids[i + 1]),
     ),
     ...config.policy.flatMap((rule, index) => ruleNeeds(rule, index, Object.keys(config.clusters))),
-    ...config.groups.flatMap(pubSubNeeds),
+    ...config.groups.flatMap((entry) => pubSubNeeds(entry, config)),
   ];
 }
 
@@ -97,7 +97,7 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
 }
 
 /** A PubSub with a misspelled name has no workers, so nothing would cross and nothing would fail. */
-function pubSubNeeds(entry: GroupOptions): Need[] {
+function pubSubNeeds(entry: GroupOptions, { clusters }: BridgeConfig): Need[] {
   const pubSub = pubSubOf(entry);
   if (pubSub === undefined) return [];
   const find: Need["find"] = async ({ node, names }) => {
@@ -105,7 +105,9 @@ function pubSubNeeds(entry: GroupOptions): Need[] {
     return running.includes(pubSub) ? { on: node } : { hint: didYouMean(pubSub, running) };
   };
   const title = `${entry.from} -> ${entry.to} ${pubSub}`;
-  return [{ title, clusters: [entry.to], nodes: undefined, kind: "process", onEveryNode: false, find }];
+  // Clients run no PubSub, so look for it in the cluster that broadcasts.
+  const home = clusters[entry.to]!.clients ? entry.from : entry.to;
+  return [{ title, clusters: [home], nodes: undefined, kind: "process", onEveryNode: false, find }];
 }
 
 function localName(name: string): Need["find"] {
