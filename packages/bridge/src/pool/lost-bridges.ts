@@ -7,12 +7,15 @@ const MISSING_ROUNDS = 8;
 /** A lost bridge is forgotten after this time, because its replacement may have another name. */
 const REMEMBER_MS = 10 * 60_000;
 const MAX_REMEMBERED = 256;
+const RECENT_MS = 5 * 60_000;
 
 /** Notices the bridges that disappear from all nodes of a cluster without having announced a stop. */
 export class LostBridges {
   readonly #clock: Clock;
   readonly #onLost: (bridge: string) => void;
   readonly #known = new Map<Atom, { readonly seenAt: number; missed: number }>();
+  /** When the latest bridges were lost. One that comes back under its name and is lost again counts twice. */
+  #lostAt: number[] = [];
 
   constructor(clock: Clock, onLost: (bridge: string) => void) {
     this.#clock = clock;
@@ -23,6 +26,11 @@ export class LostBridges {
     return [...this.#known]
       .flatMap(([{ text }, { missed }]) => (missed < MISSING_ROUNDS ? [] : [text]))
       .sort();
+  }
+
+  /** How often a bridge was lost in the last five minutes. */
+  recentLosses(): number {
+    return this.#lostAt.filter((at) => this.#clock.now() - at < RECENT_MS).length;
   }
 
   /** @param lists the other bridges on each node that lists us */
@@ -37,7 +45,10 @@ export class LostBridges {
         this.#known.set(bridge, { seenAt: now, missed: 0 });
     for (const [bridge, { isStopping }] of listed) if (isStopping) this.#known.delete(bridge);
     for (const [bridge, { seenAt, missed }] of this.#known) {
-      if (missed === MISSING_ROUNDS) this.#onLost(bridge.text);
+      if (missed === MISSING_ROUNDS) {
+        this.#lostAt = [...this.#lostAt, now].slice(-MAX_REMEMBERED);
+        this.#onLost(bridge.text);
+      }
       if (now - seenAt > REMEMBER_MS) this.#known.delete(bridge);
     }
   }

@@ -35,6 +35,8 @@ export interface Occurrence {
   readonly target: string;
   /** The node that a call went to, or that sent a denied or dropped signal. */
   readonly node?: string | undefined;
+  /** The node that made a call. */
+  readonly caller?: string | undefined;
   readonly operation?: string | undefined;
   readonly rule?: string | undefined;
   readonly reason?: string | undefined;
@@ -54,6 +56,7 @@ export interface Budgets {
 
 export const RECENT_MS = 300_000;
 const MAX_NAMES = 100;
+const MAX_DURATIONS = 15;
 
 /** The occurrences of one cause. */
 export class Tally {
@@ -67,6 +70,9 @@ export class Tally {
   readonly places: RecentNames;
   readonly budgets: Budgets;
   readonly #held: string[];
+  /** When it last happened to a caller other than the latest one. */
+  #otherCallerAt = Number.NEGATIVE_INFINITY;
+  readonly #durations: number[] = [];
 
   /** @param held the texts for which the tally has taken room in the budget of causes */
   constructor(cause: string | undefined, first: Occurrence, budgets: Budgets, held: string[] = []) {
@@ -92,13 +98,25 @@ export class Tally {
   }
 
   add(occurrence: Occurrence, now: number): void {
-    const { reason, target, node, place } = occurrence;
+    const { reason, target, node, caller, place, ms } = occurrence;
+    if (caller !== this.last.caller) this.#otherCallerAt = this.lastAt;
+    if (ms !== undefined && this.#durations.push(ms) > MAX_DURATIONS) this.#durations.shift();
     this.last = { ...occurrence, reason: reason && this.budgets.causes.copyOf(reason) };
     this.lastAt = now;
     this.count++;
     this.targets.add(target, now);
     this.nodes.add(node, now);
     this.places.add(place, now);
+  }
+
+  /** The calling node, if all the recent occurrences have the same one. */
+  onlyCaller(now: number): string | undefined {
+    return now - this.#otherCallerAt < RECENT_MS ? undefined : this.last.caller;
+  }
+
+  /** The median duration of the latest occurrences. */
+  get typicalMs(): number | undefined {
+    return this.#durations.toSorted((a, b) => a - b)[this.#durations.length >> 1];
   }
 
   /** Gives its room in the budgets back. */
