@@ -85,7 +85,9 @@ it("keeps an earlier denial below the services, where its route can still be cop
   const card = page.locator("#earlier article", { hasText: "reports" });
   await card.getByRole("button").click();
   expect(await card.textContent()).toMatch(/name: reports.*Copied.*9 h ago/s);
-  expect(await page.locator("#problems .summary").textContent()).toMatch(/had \d+ calls.*slowest route is /);
+  expect(await page.locator("#problems .summary").textContent()).toMatch(
+    /had \d+ calls, and [\d.]+ % succeeded/,
+  );
   expect(await page.locator("#problems article", { hasText: "reports" }).count()).toBe(0);
   expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);

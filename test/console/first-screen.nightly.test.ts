@@ -92,7 +92,7 @@ it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
   expect(await page.locator("#state").textContent()).toBe("Ready");
   expect(await VIEWS.console()).toContain("1 of 3 bridges");
   for (const [message, view] of Object.entries(VIEWS).filter(([name]) => !name.includes("scrolled")))
-    expect(await view(), message).toMatch(/had \d+ calls, and [\d.]+ % succeeded.*slowest route is/);
+    expect(await view(), message).toMatch(/had \d+ calls, and [\d.]+ % succeeded/);
   for (const route of ["Billing.Api", "Billing.Invoices", "Stock.Api", "Accounts.Api", "Accounts.Mail"]) {
     expect(await VIEWS.console()).toContain(route);
     expect(await VIEWS.top()).toContain(route);

@@ -94,7 +94,9 @@ describe("a running bridge", () => {
     const shown = start([command, "status", "--url", bridge.url]);
     expect(await shown.ended, shown.output).toBe(0);
     expect(shown.output).toMatch(/running for .*, ready\n/);
-    expect(shown.output).toMatch(/cluster shop\n.*registered with epmd\n +connected +shop1@127.0.0.1\n/);
+    expect(shown.output).toMatch(
+      /cluster shop\n.*registered with epmd\n +connected +shop1@127.0.0.1 for \d+[sm].* waiting, no losses\n/,
+    );
 
     const socket = join(bridges.folder, "admin.sock");
     const tap = start([command, "tap", "shop -> billing orders", "--socket", socket]);

@@ -1,13 +1,26 @@
 // The lower part of the console: the clusters, the slowest calls, the pool, sites, groups and mirrors.
 
 /** @import { BridgeStatus, ClusterStatus, SlowCall } from "@isthmus/bridge" */
+/** @import { NodeRow } from "./nodes.js" */
 import { h } from "./dom.js";
-import { broadcastNotes, counted, duration, poolNote, readable, sharedGroups, size } from "./words.js";
+import { foldedNodes, lossesText, nodeRows } from "./nodes.js";
+import {
+  broadcastNotes,
+  counted,
+  duration,
+  mirrorFailures,
+  poolNote,
+  readable,
+  sharedGroups,
+  size,
+  timeSpan,
+} from "./words.js";
 
-/** Longer lists are truncated, after sorting nodes with a problem to the top. */
-const MAX_NODES = 15;
+/** Longer lists are truncated. */
+const MAX_FOLDED_NODES = 200;
 const MAX_LINES = 60;
 const MAX_SLOW_CALLS = 5;
+const NODE_COLUMNS = ["Node", "Connected", "Round trip", "Waiting", "Lost in the last hour"];
 
 /**
  * The content of each list, by its id in the page.
@@ -26,27 +39,23 @@ export function detailLists(bridge) {
 }
 
 /** @param {ClusterStatus} cluster */
-export function nodesOf({ connected, topologies }) {
-  const missing = topologies.flatMap(({ nodes }) => nodes.filter(({ state }) => state !== "connected"));
-  const present = connected.map(({ node, hidden, slow, silent, waitingBytes }) => {
-    if (silent) return { node, state: "away", note: "silent" };
-    if (slow) return { node, state: "slow", note: `slow, ${size(waitingBytes)} queued` };
-    return { node, state: hidden ? "hidden" : "up", note: hidden ? "hidden" : "" };
-  });
-  const away = missing.map(({ node, state, error }) => ({ node, state: "away", note: error ?? state }));
-  const order = ["away", "slow", "up", "hidden"];
-  return [...away, ...present].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
-}
-
-/** @param {ClusterStatus} cluster */
 function clusterCard(cluster) {
-  const nodes = nodesOf(cluster);
-  const items = nodes
-    .slice(0, MAX_NODES)
-    .map(({ node, state, note }) => h("li", `light ${state}`, node, " ", h("small", "", note)));
-  if (nodes.length > MAX_NODES) items.push(h("li", "quiet", `and ${nodes.length - MAX_NODES} more`));
+  const { shown, folded } = nodeRows(cluster);
+  const card = h("article", { class: "panel", "data-key": cluster.id }, h("h3", "", cluster.id));
+  card.append(shown.length > 0 ? nodeTable(shown) : h("p", "quiet", "No node is connected."));
+  if (folded.length > 0) {
+    const more = folded.length - MAX_FOLDED_NODES;
+    card.append(
+      h(
+        "details",
+        "",
+        h("summary", "", foldedNodes(folded)),
+        nodeTable(folded.slice(0, MAX_FOLDED_NODES)),
+        more > 0 && h("p", "quiet", `and ${more} more, which /status lists`),
+      ),
+    );
+  }
 
-  const card = h("article", "panel", h("h3", "", cluster.id), h("ul", "", ...items));
   for (const [limit, used] of Object.entries(cluster.limits)) {
     const bar = h("progress", { class: used > 0.8 ? "slow" : "", value: used });
     if (used >= 0.05) card.append(h("label", "budget", `${limit} ${Math.round(used * 100)} %`, bar));
@@ -55,6 +64,29 @@ function clusterCard(cluster) {
     card.append(h("p", "", `${code}: ${count} signals dropped`));
   card.append(h("p", { class: "quiet own", title: cluster.node }, `as ${cluster.node}`));
   return card;
+}
+
+/** @param {readonly NodeRow[]} rows */
+function nodeTable(rows) {
+  const head = h("tr", "", ...NODE_COLUMNS.map((text) => h("th", { scope: "col" }, text)));
+  return h("table", "nodes", h("thead", "", head), h("tbody", "", ...rows.map(nodeRow)));
+}
+
+/** @param {NodeRow} row */
+function nodeRow({ node, presence, state, note, facts }) {
+  const { connectedSeconds: seconds, roundTripMs, waitingBytes } = facts ?? {};
+  const cells = [
+    seconds === undefined ? "no" : timeSpan(seconds),
+    duration(roundTripMs),
+    size(presence === "connected" ? waitingBytes : undefined),
+    (facts && lossesText(facts)) ?? "never",
+  ];
+  return h(
+    "tr",
+    { "data-key": node },
+    h("th", { scope: "row" }, h("span", `light ${state}`, node, " ", h("small", "", note))),
+    ...cells.map((text, at) => h("td", { "data-label": NODE_COLUMNS[at + 1] ?? "" }, text)),
+  );
 }
 
 /** @param {readonly SlowCall[]} slowest */
@@ -115,10 +147,9 @@ function linesOf(bridge) {
         entry.broadcasts?.poolSizes !== undefined,
       ),
     ),
-    mirrors: (bridge?.mirrors ?? []).map(({ from, name, of, port, missing }) => {
-      const [first] = missing;
-      const failure = port === undefined ? "not started" : first && `${first.node}: ${first.error}`;
-      return line(`${name} in ${from}`, failure ?? `is ${of}`, failure !== undefined);
+    mirrors: (bridge?.mirrors ?? []).map((mirror) => {
+      const [failure] = mirrorFailures(mirror);
+      return line(`${mirror.name} in ${mirror.from}`, failure ?? `is ${mirror.of}`, failure !== undefined);
     }),
   };
 }

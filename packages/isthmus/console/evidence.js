@@ -2,37 +2,46 @@
 
 /** @import { BridgeStatus } from "@isthmus/bridge" */
 /** @import { Evidence, Exported } from "./overview.js" */
-import { clockTime, counted, duration, percent } from "./words.js";
+import { clockTime, counted, duration, firstFew, percent, sum } from "./words.js";
 
 const MAX_SILENT = 3;
+/** A faster route is not worth a sentence. */
+const SLOW_MEAN_MS = 250;
 
 /**
  * @param {Evidence} evidence
  * @param {string} where the bridges that it covers, such as `this bridge`
- * @returns {string[]} a summary, and then a sentence for each silent route
+ * @returns {string[]} a summary, and perhaps a line about the routes that have fallen silent
  */
 export function describeEvidence(evidence, where) {
-  const { seconds, calls, successes, cancelled, inFlight, messages, slowest, silent } = evidence;
+  const { seconds, successes, cancelled, inFlight, messages, slowest, silent } = evidence;
   const period = seconds >= 55 ? "the last minute" : `the last ${Math.max(1, seconds)} s`;
+  // A cancelled call is no success, because its caller may have timed out. The routes' rows count it too.
+  const calls = evidence.calls + cancelled;
   const summary = [
     calls > 0
       ? `In ${period}, ${where} had ${counted(calls, "call")}, and ${percent(successes / calls)} succeeded.`
-      : `In ${period}, ${where} had no ${cancelled + inFlight > 0 ? "finished calls" : messages > 0 ? "calls" : "traffic"}.`,
-    cancelled > 0 && `Callers cancelled ${counted(cancelled, "other call")}.`,
-    calls === 0 && inFlight > 0 && `Callers are waiting for ${counted(inFlight, "answer")}.`,
+      : `In ${period}, ${where} had no ${inFlight > 0 ? "finished calls" : messages > 0 ? "calls" : "traffic"}.`,
+    cancelled > 0 && `Callers cancelled ${cancelled} of them.`,
+    inFlight > 0 && `Callers are waiting for ${counted(inFlight, "answer")}.`,
     calls === 0 && messages > 0 && `${counted(messages, "one-way message")} crossed.`,
-    slowest && `The slowest route is ${named(slowest)}, with a mean of ${duration(slowest.ms)}.`,
+    slowest &&
+      slowest.ms >= SLOW_MEAN_MS &&
+      `The slowest route is ${named(slowest)}, with a mean of ${duration(slowest.ms)}.`,
   ];
 
-  const silences = silent.slice(0, MAX_SILENT).map(({ since, filtered, ...route }) => {
-    const stayed = filtered > 0 ? ` Its topics have filtered out ${counted(filtered, "broadcast")}.` : "";
-    return `${named(route)} was busy, and has been silent since ${clockTime(since)}.${stayed}`;
-  });
-  const more = silent.length - silences.length;
+  return [summary.filter(Boolean).join(" "), ...describeSilence(silent)];
+}
+
+/** @param {Evidence["silent"]} routes the route that fell silent last comes first */
+function describeSilence(routes) {
+  const [latest] = routes;
+  if (latest === undefined) return [];
+  const [verbs, owner] = routes.length > 1 ? ["were busy, and have", "Their"] : ["was busy, and has", "Its"];
+  const filtered = sum(routes.map((route) => route.filtered));
+  const stayed = filtered > 0 ? ` ${owner} topics have filtered out ${counted(filtered, "broadcast")}.` : "";
   return [
-    summary.filter(Boolean).join(" "),
-    ...silences,
-    ...(more > 0 ? [`The same goes for ${counted(more, "more route")}.`] : []),
+    `${firstFew(routes.map(named), MAX_SILENT)} ${verbs} been silent since ${clockTime(latest.since)}.${stayed}`,
   ];
 }
 

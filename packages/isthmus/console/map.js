@@ -1,10 +1,10 @@
 // Draws the console's map. Each cluster is a disc with a dot for each node, and an arrow leads from each
 // calling cluster to each cluster that it calls. Only an outage is red.
 
+import { shape } from "./dom.js";
 /** @import { ClusterStatus } from "@isthmus/bridge" */
 /** @import { Route } from "./routes.js" */
-import { nodesOf } from "./details.js";
-import { shape } from "./dom.js";
+import { nodesOf } from "./nodes.js";
 import { grouped } from "./routes.js";
 import { counted, short, sum } from "./words.js";
 

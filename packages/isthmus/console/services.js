@@ -121,7 +121,10 @@ function successCell({ figures: { success }, isDown, isFailing }, hasBar = false
 /** @param {Route} route */
 function health({ nodes, isDown }) {
   const up = nodes.filter(({ state }) => state === "up").length;
-  if (up === 0) return h("span", `light ${isDown ? "bad" : "idle"}`, "none up");
+  if (!nodes.some(({ isWorking }) => isWorking))
+    return h("span", `light ${isDown ? "bad" : "idle"}`, "none up");
+  if (up === 0)
+    return h("span", "light slow", `${nodes.filter(({ isWorking }) => isWorking).length} working`);
   return up < nodes.length
     ? h("span", "light slow", `${up} of ${nodes.length}`)
     : h("span", "light up", `${up} up`);

@@ -1,6 +1,6 @@
 // Writes rates, names and other parts of /status for people. The console and the CLI share it.
 
-/** @import { BridgeStatus, ClusterStatus, GroupStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
+/** @import { BridgeStatus, ClusterStatus, GroupStatus, MirrorStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
 /** @import { Exported, Overview, Problem } from "./overview.js" */
 
 /** Identifies an exported function or name. @param {Pick<TargetStatus, "from" | "to" | "name">} exported */
@@ -30,6 +30,23 @@ export function routeNodes(targets) {
  * @param {ClusterStatus} cluster
  */
 export const ownNodes = ({ connected }) => connected.filter(({ isBridge }) => !isBridge);
+
+/**
+ * Whether a node takes a route's calls. A node that is not ready still gets the calls to a name if there is no
+ * better node, but never calls to a function.
+ * @type {(state: string, kind: TargetStatus["kind"] | undefined) => boolean}
+ */
+export const takesCalls = (state, kind) =>
+  state === "not ready" ? kind !== "function" : ["up", "starting", "stopping"].includes(state);
+
+/**
+ * Why a mirror does not work. The list is empty if it works, or is still making its first attempt to start.
+ * @param {MirrorStatus} mirror
+ */
+export const mirrorFailures = ({ port, isStarting, missing }) => [
+  ...(port === undefined && !isStarting ? ["has not started"] : []),
+  ...missing.map(({ node, error }) => `cannot connect to ${node} (${error})`),
+];
 
 /** @param {number} value */
 const rounded = (value) => (value >= 10 || value === 0 ? String(Math.round(value)) : value.toFixed(1));
@@ -96,7 +113,7 @@ export function poolNote({ listedOn, seats }) {
 }
 
 /**
- * What goes before a problem's title where its section has no heading, such as `denied:`.
+ * What goes before a problem's title, such as `denied:`.
  * @param {Problem} problem
  */
 export function headingOf({ section, label }) {
@@ -141,6 +158,25 @@ export function ago(seconds) {
   return minutes < 120 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
 }
 
+/**
+ * Formats a time with its two largest units, such as `3d 4h`.
+ * @param {number} seconds
+ */
+export function timeSpan(seconds) {
+  const units = Object.entries({
+    d: Math.floor(seconds / 86_400),
+    h: Math.floor(seconds / 3600) % 24,
+    m: Math.floor(seconds / 60) % 60,
+    s: seconds % 60,
+  });
+  const first = units.findIndex(([, count]) => count > 0);
+  if (first < 0) return "0s";
+  return units
+    .slice(first, first + 2)
+    .map(([unit, count]) => `${count}${unit}`)
+    .join(" ");
+}
+
 /** @type {(count: number, secondsAgo: number) => string} */
 export const timesAgo = (count, secondsAgo) => `${times(count)}, ${ago(secondsAgo)}`;
 
@@ -166,6 +202,9 @@ export function periodOf({ since, until }) {
 
 /** Whether a problem colours the views. @param {Pick<Problem, "level">} problem */
 export const isSerious = ({ level }) => level === "outage" || level === "warning";
+
+/** @param {Pick<Problem, "code">} problem */
+export const isAboutSpeed = ({ code }) => code === "calls_slow" || code === "calls_waiting";
 
 /**
  * The state of a bridge, as the console's badge, its tab and the first line of `top` show it.

@@ -1,6 +1,17 @@
 import { readFileSync } from "node:fs";
 
-const SCRIPTS = ["console", "details", "dom", "evidence", "map", "problems", "routes", "services", "words"];
+const SCRIPTS = [
+  "console",
+  "details",
+  "dom",
+  "evidence",
+  "map",
+  "nodes",
+  "problems",
+  "routes",
+  "services",
+  "words",
+];
 
 /** The console's files, by URL path. They are in the `console` folder, next to `src` and `dist`. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {

@@ -26,6 +26,8 @@ const STARTING_SAMPLE_MS = 1000;
 /** The start ends once everything works, or else after this time, by which its problems have all appeared. */
 const START_MS = 10_000;
 const ENDED_MS = 300_000;
+/** `IsthmusLogLost` looks at the same period. */
+const LOG_LOST_MS = 600_000;
 const MAX_ENDED = 20;
 const MAX_PROBLEMS = 100;
 const MAX_TEXT_LENGTH = 300;
@@ -63,13 +65,18 @@ export class History {
   #sampledAt: string;
   /** When the bridge was last seen not to be running. Undefined once its start is over. */
   #startingSince: number | undefined;
+  /** The count of lost log lines, since when it has had that value, and how much of it is past. */
+  #log: { readonly lost: number; readonly since: number; readonly past: number };
   #timer: Timer;
 
   constructor({ dateNow = Date.now, ...options }: HistoryOptions) {
     const { clock } = options;
     this.#options = { ...options, dateNow };
     this.#delay = new LoopDelay(clock);
-    this.#traffic = new TrafficHistory(clock.now());
+    // A reload can add the admin server to a bridge that has been running for long.
+    const { bridge, lostLogLines } = options.status();
+    this.#traffic = new TrafficHistory(clock.now(), bridge);
+    this.#log = { lost: lostLogLines, since: clock.now(), past: 0 };
     this.#sampledAt = new Date(dateNow()).toISOString();
     this.#startingSince = clock.now();
     this.#timer = clock.after(STARTING_SAMPLE_MS, this.#tick);
@@ -90,8 +97,13 @@ export class History {
     this.#delay.close();
   }
 
-  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "waiting"> {
-    return { sampledAt: this.#sampledAt, delayMs: this.#delay.delayMs, waiting: this.#waiting };
+  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "waiting" | "pastLostLogLines"> {
+    return {
+      sampledAt: this.#sampledAt,
+      delayMs: this.#delay.delayMs,
+      waiting: this.#waiting,
+      pastLostLogLines: this.#log.past,
+    };
   }
 
   readonly #tick = (): void => {
@@ -115,8 +127,10 @@ export class History {
     const { clock, dateNow } = this.#options;
     const now = clock.now();
     const status = this.#options.status();
-    const { bridge, readiness } = status;
+    const { bridge, readiness, lostLogLines: lost } = status;
     this.#sampledAt = new Date(dateNow()).toISOString();
+    if (lost !== this.#log.lost) this.#log = { ...this.#log, lost, since: now };
+    else if (now - this.#log.since >= LOG_LOST_MS) this.#log = { ...this.#log, past: lost };
     this.#waiting = bridge === undefined ? [] : this.#waitingWatch.sample(bridge, now);
     if (bridge !== undefined) this.#traffic.sample(bridge, now, this.#sampledAt);
     else {
@@ -140,6 +154,13 @@ export class History {
   #track(problems: readonly Problem[], bridge: BridgeStatus | undefined, now: number): void {
     const before = this.#tracked;
     const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
+    const ids = new Set(listed.map(({ id }) => shortId(id)));
+    // A cluster that starts after the bridge goes through several problems before it works.
+    const starting = new Set<string | undefined>(
+      [...before.values()].flatMap(({ record, cluster, isFromStart }) =>
+        isFromStart && isSerious(record) && !ids.has(record.id) ? (cluster ?? []) : [],
+      ),
+    );
     this.#tracked = new Map(
       listed.map((problem) => {
         const { cluster, secondsAgo, outages = [], degraded = [] } = problem;
@@ -147,7 +168,8 @@ export class History {
         const earlier = before.get(id);
         const known = earlier && isSerious(earlier.record) === isSerious(problem) ? earlier : undefined;
         const record = recordOf(problem, id, known?.record.since ?? this.#sampledAt);
-        const isFromStart = known?.isFromStart ?? this.#startingSince !== undefined;
+        const isFromStart =
+          known?.isFromStart ?? (this.#startingSince !== undefined || starting.has(cluster));
         const routes = [...outages, ...degraded].map(keyOf);
         const successes = known?.successes ?? successesOf(routes, bridge);
         return [id, { record, cluster, secondsAgo, routes, isFromStart, successes }];

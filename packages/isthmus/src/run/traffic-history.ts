@@ -10,22 +10,27 @@ const WINDOW_MS = 60_000;
 /** A route that had this many calls in a minute would hardly pause for `SILENT_MS` by chance. */
 const BUSY_CALLS = 20;
 const SILENT_MS = 20_000;
+/** After this time, silence is usual for a route, such as that of a nightly batch. */
+const FORGET_SILENCE_MS = 600_000;
 const MAX_SILENT = 20;
 
 type Counts = ReturnType<typeof countsOf>;
 /** By how much one route's counters have grown. */
-type Growth = Exported & Counts & { readonly isRoute: boolean };
+type Growth = Exported & Counts & { readonly isRoute: boolean; readonly functions: readonly Outcomes[] };
+type Outcomes = NonNullable<Evidence["functions"]>[number];
 
 export class TrafficHistory {
   /** Each function's counters at the last sample. Those that are still zero are left out. */
-  #totals = new Map<string, Counts>();
+  #totals: ReadonlyMap<string, Counts>;
   /** The routes that had traffic in each period, oldest first. */
   #periods: { readonly start: number; readonly routes: readonly Growth[] }[] = [];
   #sampledAt: number;
   /** When each busy route last had traffic. */
   readonly #busy = new Map<string, Exported & { readonly at: number; readonly since: string }>();
 
-  constructor(now: number) {
+  /** @param bridge one that is already running, whose earlier calls must not count as recent */
+  constructor(now: number, bridge?: BridgeStatus) {
+    this.#totals = totalsOf(bridge?.traffic ?? []);
     this.#sampledAt = now;
   }
 
@@ -36,7 +41,7 @@ export class TrafficHistory {
       ({ start }, at, all) => now - start <= WINDOW_MS || at === all.length - 1,
     );
     this.#sampledAt = now;
-    this.#totals = new Map(bridge.traffic.filter(isUsed).map((one) => [keyOf(one), countsOf(one)]));
+    this.#totals = totalsOf(bridge.traffic);
 
     const lastMinute = this.#lastMinute([]);
     for (const { from, to, name, isRoute } of routes) {
@@ -45,7 +50,8 @@ export class TrafficHistory {
       if (isBusy) this.#busy.set(key, { from, to, name, at: now, since: time });
       else this.#busy.delete(key);
     }
-    if (this.#busy.size === routes.length) return;
+    for (const [key, { at }] of this.#busy) if (now - at >= FORGET_SILENCE_MS) this.#busy.delete(key);
+    if ([...this.#busy.values()].every(({ at }) => at === now)) return;
 
     // A reload may have removed a route.
     const present = new Set(Array.from(routesOf(bridge).values(), keyOf));
@@ -85,6 +91,7 @@ export class TrafficHistory {
         return { from, to, name, since, filtered: filteredOf({ from, to, name }, bridge) };
       }),
       active: Array.from(active, shortId),
+      functions: outcomesOf(routes.flat()),
     };
   }
 
@@ -107,8 +114,24 @@ export class TrafficHistory {
     return Array.from(byRoute.values(), (own) => ({
       ...routes.get(keyOf(own[0]!))!,
       ...own.map(({ counts }) => counts).reduce((a, b) => combined(a, b, 1)),
+      functions: own.map(({ from, to, name, counts: { successes, failures } }) => {
+        return { from, to, name, successes, failures };
+      }),
     }));
   }
+}
+
+function totalsOf(traffic: readonly TrafficStatus[]): Map<string, Counts> {
+  return new Map(traffic.filter(isUsed).map((one) => [keyOf(one), countsOf(one)]));
+}
+
+function outcomesOf(growths: readonly Growth[]): Outcomes[] {
+  const all = growths.flatMap(({ functions }) => functions).filter((one) => one.successes + one.failures > 0);
+  return Array.from(groupBy(all, (one) => [keyOf(one)]).values(), (same) => ({
+    ...same[0]!,
+    successes: sum(same.map(({ successes }) => successes)),
+    failures: sum(same.map(({ failures }) => failures)),
+  }));
 }
 
 function isUsed({ messages, successful = 0, unsuccessful = 0 }: TrafficStatus): boolean {

@@ -1,7 +1,7 @@
 // The problems of a bridge's connections. When a whole cluster cannot be reached, everything that follows
 // from that becomes one entry, which leads with the reason.
 
-import type { BridgeStatus, ClusterStatus } from "@isthmus/bridge";
+import type { BridgeStatus, ClusterStatus, LeftOutNode } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
 import type { Problem } from "../../console/overview.js";
 import { firstFew, keyOf, ownNodes, routeNodes, sharedGroups } from "../../console/words.js";
@@ -13,7 +13,7 @@ const MAX_REASONS = 3;
 /** The kinds that say why a cluster cannot be reached. Its other problems are effects. */
 const REASONS: readonly string[] = [
   "trunk_down",
-  "node_silent",
+  "connection_bad",
   "node_missing",
   "discovery_fails",
 ] satisfies Code[];
@@ -48,6 +48,30 @@ export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean 
   return own.every(({ from, name, priority }) =>
     others.get(`${from} ${name}`)?.some((other) => other.priority <= priority),
   );
+}
+
+/**
+ * Whether a cluster only makes calls, and none of its nodes is running. The views then have a warning, and no
+ * outage.
+ */
+export function hasStoppedCallers(cluster: ClusterStatus, bridge: BridgeStatus): boolean {
+  const { id, site, clients, topologies } = cluster;
+  if (site !== undefined || clients || mayBeRunning(cluster, bridge)) return false;
+  if (topologies.some(({ discoveryError }) => discoveryError !== undefined)) return false;
+  const entries = [...bridge.targets, ...bridge.groups, ...bridge.mirrors];
+  return entries.some(({ from }) => from === id) && entries.every(({ to }) => to !== id);
+}
+
+/** The nodes that miss broadcasts. A node that has stopped misses none, although discovery still names it. */
+export function leftOutNodes({ pool, clusters }: BridgeStatus): LeftOutNode[] {
+  return (pool?.leftOut ?? []).filter(({ to, node }) => {
+    const cluster = clusters.find(({ id }) => id === to);
+    const failure = cluster && failuresOf(cluster).find((one) => one.node === node);
+    if (failure === undefined || !hasStopped(failure)) return true;
+    // A firewall can refuse connections too, but it does not close the earlier one in good order.
+    const [latest] = cluster?.connections?.find((one) => one.node === node)?.losses ?? [];
+    return failure.systemError === "ECONNREFUSED" && latest?.reason !== "closed";
+  });
 }
 
 export function connectionProblems({ id, topologies, unfound = [] }: ClusterStatus): Problem[] {
@@ -88,6 +112,7 @@ function byErrorCode(
       ...judged(kind),
       id: `${kind} ${cluster} ${code}`,
       cluster,
+      nodes: names,
       section,
       label: cluster,
       title: `${firstFew(names, MAX_NODES)} (${code})`,
@@ -152,12 +177,7 @@ function lostCallers(
   const routes = routeNodes(bridge.targets.filter(({ from }) => from === cluster.id));
   if (routes.length === 0) return [];
 
-  const isRunning =
-    ownNodes(cluster).length > 0 ||
-    failuresOf(cluster).some((node) => !hasStopped(node)) ||
-    bridge.sites.some(
-      ({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code),
-    );
+  const isRunning = mayBeRunning(cluster, bridge);
   const down = isRunning && !bridge.pool?.held ? routes.filter((one) => !elsewhere.has(keyOf(one))) : [];
   const names = [...new Set(routes.map(({ name }) => name))];
   const title = `${cluster.id} cannot call ${subjectOf(names)} through this bridge.`;
@@ -172,6 +192,14 @@ function lostCallers(
       outages: down.map(({ from, to, name }) => ({ from, to, name })),
     },
   ];
+}
+
+function mayBeRunning(cluster: ClusterStatus, { sites }: BridgeStatus): boolean {
+  return (
+    ownNodes(cluster).length > 0 ||
+    failuresOf(cluster).some((node) => !hasStopped(node)) ||
+    sites.some(({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code))
+  );
 }
 
 function lostBroadcasts({ id }: ClusterStatus, { groups }: BridgeStatus): string[] {

@@ -52,9 +52,15 @@ function sickNodes({ tellsOutages, recent }: Report, bridge: CompleteStatus): Pr
   const failures = bridge.causes.filter(({ kind, code }) => kind !== "slow" && code !== "cancelled");
   return failingNodes(bridge)
     .filter(({ node }) => !tellsOutages || failures.some(({ nodes }) => nodes.includes(node)))
-    .map(({ from, node, sentence }) =>
-      problem("node_failing", `${from} ${node}`, `${node} fails more calls than the other nodes.`, sentence),
-    );
+    .map(({ from, node, sentence }) => ({
+      ...problem(
+        "node_failing",
+        `${from} ${node}`,
+        `${node} fails more calls than the other nodes.`,
+        sentence,
+      ),
+      nodes: [node],
+    }));
 }
 
 /** Once such calls end or their nodes fall silent, another entry says more. */

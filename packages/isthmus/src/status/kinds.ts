@@ -41,8 +41,8 @@ export const KINDS = {
   bridge_unanswering: { level: warning, alerts: ["IsthmusDown", "IsthmusMissing"] },
   bridge_not_ready: { level: warning, alerts: ["IsthmusNotReady"] },
 
-  cluster_unreachable: { level: byService, alerts: ["IsthmusClusterAway"] },
-  callers_lost: { level: byService, alerts: ["IsthmusClusterAway"] },
+  cluster_unreachable: { level: byService, alerts: ["IsthmusClusterAway", "IsthmusCallersStopped"] },
+  callers_lost: { level: byService, alerts: ["IsthmusClusterAway", "IsthmusCallersStopped"] },
   standby_unreachable: { level: warning, alerts: ["IsthmusStandbyAway"] },
   trunk_down: { level: warning, alerts: ["IsthmusTrunkSessionLost", "IsthmusTrunkUnstable"] },
   wrong_cookie: { level: warning, alerts: ["IsthmusWrongCookie"] },
@@ -51,6 +51,7 @@ export const KINDS = {
     alerts: ["IsthmusRouteUnserved", "IsthmusNameMissing", "IsthmusFunctionWithoutNode"],
   },
 
+  connection_bad: { level: warning, alerts: ["IsthmusConnectionBad"] },
   node_silent: { level: warning, alerts: ["IsthmusNodeSilent"] },
   node_failing: { level: warning, alerts: ["IsthmusNodeFailing"] },
   calls_waiting: { level: warning, alerts: ["IsthmusCallsSlow"] },
@@ -80,15 +81,18 @@ export const KINDS = {
   node_unfound: { level: notice, alerts: [] },
 
   // The causes of the last five minutes.
-  calls_failed: { level: byFailures, alerts: ["IsthmusCallsFail"] },
-  calls_abandoned: { level: byFailures, alerts: ["IsthmusCallsFail"] },
-  calls_cancelled: { level: ({ isDown }) => (isDown ? "outage" : "notice"), alerts: ["IsthmusCallsFail"] },
+  calls_failed: { level: byFailures, alerts: ["IsthmusCallsFail", "IsthmusFunctionDown"] },
+  calls_abandoned: { level: byFailures, alerts: ["IsthmusCallsFail", "IsthmusFunctionDown"] },
+  calls_cancelled: {
+    level: ({ isDown }) => (isDown ? "outage" : "notice"),
+    alerts: ["IsthmusCallsFail", "IsthmusFunctionDown"],
+  },
   listed_exception: { level: warningIfFrequent, alerts: ["IsthmusCallsFail"] },
   calls_slow: { level: warningIfFrequent, alerts: ["IsthmusCallsSlow"] },
   // The other site may only be applying its `rate`, so this is no outage, but it must not be folded away.
   site_at_limit: { level: warning, alerts: ["IsthmusCallsFail"] },
-  signals_denied: { level: byDenials, alerts: ["IsthmusSignalsDenied"] },
-  signals_not_exported: { level: byDenials, alerts: ["IsthmusSignalsDenied"] },
+  signals_denied: { level: byDenials, alerts: ["IsthmusSignalsDenied", "IsthmusFunctionDown"] },
+  signals_not_exported: { level: byDenials, alerts: ["IsthmusSignalsDenied", "IsthmusFunctionDown"] },
   broadcasts_lost: {
     level: ({ isFrequent }) => (isFrequent ? "warning" : "notice"),
     alerts: ["IsthmusSignalsDenied", "IsthmusBroadcastsDropped"],

@@ -1,6 +1,7 @@
 // Reads what the daemons have added to their status from their samples (see `run/history.ts`).
 
 import { createHash } from "node:crypto";
+import { groupBy } from "@isthmus/bridge/internal";
 import type { Evidence, Problem } from "../../console/overview.js";
 import { isSerious, keyOf, sum } from "../../console/words.js";
 import { KINDS, LEVELS } from "./kinds.ts";
@@ -38,14 +39,43 @@ export function withBeginnings(problems: readonly Problem[], reports: readonly R
 /** The problems that have ended in the last five minutes, newest first. @param current those that have not */
 export function endedProblems(reports: readonly Report[], current: readonly Problem[]): Problem[] {
   const seen = new Set(current.filter(isSerious).map(({ id }) => shortId(id)));
+  // An ended entry has only its title, so two with the same title would look like a mistake.
+  const titles = new Set<string>();
   return reports
     .flatMap(({ recent }) => recent?.ended ?? [])
     .sort((a, b) => b.until.localeCompare(a.until))
     .filter(({ id }) => !seen.has(id) && seen.add(id))
+    .filter(({ title }) => !titles.has(title) && titles.add(title))
     .slice(0, MAX_ENDED)
-    .map(({ id, code, title, details, since, until }) => {
-      return { id: `ended ${id}`, code, level: "notice", title, details: details.slice(0, 1), since, until };
+    .map(({ id, code, title, since, until }) => {
+      return { id: `ended ${id}`, code, level: "notice", title, details: [], since, until };
     });
+}
+
+/**
+ * The keys of the functions that work on some bridge, and most of whose calls have succeeded in the whole pool.
+ * `IsthmusFunctionDown` has the same threshold.
+ */
+export function workingInPool(reports: readonly Report[]): Set<string> {
+  const running = reports.filter(({ bridge }) => bridge !== undefined);
+  if (running.length < 2 || running.some(({ recent }) => recent?.traffic?.functions === undefined))
+    return new Set();
+
+  const all = running.flatMap(({ bridge, recent }) => {
+    const down = new Set(
+      bridge!.causes.flatMap(({ from, to = "", outages }) =>
+        outages.map((name) => keyOf({ from, to, name })),
+      ),
+    );
+    return recent!.traffic!.functions!.map((one) => ({
+      ...one,
+      works: one.successes > 0 && !down.has(keyOf(one)),
+    }));
+  });
+  const working = [...groupBy(all, (one) => [keyOf(one)])].filter(
+    ([, same]) => same.some(({ works }) => works) && sum(same.map((one) => one.successes - one.failures)) > 0,
+  );
+  return new Set(working.map(([key]) => key));
 }
 
 /**

@@ -1,10 +1,18 @@
 // The routes that have no working node, whether or not anybody calls them.
 
-import type { BridgeStatus, RouteNameStatus } from "@isthmus/bridge";
+import type { BridgeStatus, RouteNameStatus, TargetStatus } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
 import { registeredName, writtenName } from "@isthmus/wire";
 import type { Exported, Problem } from "../../console/overview.js";
-import { counted, firstFew, keyOf, modulesOf, ownNodes, routeNodes } from "../../console/words.js";
+import {
+  counted,
+  firstFew,
+  keyOf,
+  modulesOf,
+  ownNodes,
+  routeNodes,
+  takesCalls,
+} from "../../console/words.js";
 import { manyOf } from "./causes.ts";
 import { judged } from "./kinds.ts";
 
@@ -101,9 +109,12 @@ export function subjectOf(names: readonly string[]): string {
   return modulesOf(names).length > 1 ? manyOf(names) : firstFew(names, 1);
 }
 
-/** The routes that have a working node. */
+export function hasWorkingNode({ kind, nodes }: Pick<TargetStatus, "kind" | "nodes">): boolean {
+  return nodes.some(({ state }) => takesCalls(state, kind));
+}
+
 export function servedRoutes({ targets }: BridgeStatus): BridgeStatus["targets"] {
-  return targets.filter(({ nodes }) => nodes.some(({ state }) => state === "up"));
+  return targets.filter(hasWorkingNode);
 }
 
 /**
@@ -165,8 +176,8 @@ function sentenceAbout(route: Unserved, subject: string): string {
 
 function unservedOf(bridge: BridgeStatus, uptimeSeconds: number): Unserved[] {
   const nowhere = bridge.names.filter(({ nowhereMs = 0 }) => nowhereMs >= NOWHERE_MS);
-  const functions = uptimeSeconds * 1000 >= NOWHERE_MS ? functionsWithoutNode(bridge) : [];
-  return [...nowhere.map((one) => missing(one, bridge)), ...functions];
+  const others = uptimeSeconds * 1000 >= NOWHERE_MS ? functionsAndPatternsWithoutNode(bridge) : [];
+  return [...nowhere.map((one) => missing(one, bridge)), ...others];
 }
 
 function missing({ from, to, name }: RouteNameStatus, { targets }: BridgeStatus): Unserved {
@@ -179,11 +190,12 @@ function missing({ from, to, name }: RouteNameStatus, { targets }: BridgeStatus)
   return { from, to, name: own[0]?.name ?? writtenName(name), isFunction: false, why };
 }
 
-function functionsWithoutNode({ targets }: BridgeStatus): Unserved[] {
-  return withoutWorkingNode(targets).flatMap(({ id, from, to, name, kind, nodes }) => {
+function functionsAndPatternsWithoutNode({ targets }: BridgeStatus): Unserved[] {
+  return withoutWorkingNode(targets).flatMap(({ id, from, to, name, kind, nodes }): Unserved[] => {
     const states = nodes.map(({ state }) => state).filter((state) => state !== "disconnected");
-    if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing"))
-      return [];
+    if (kind === "name" || states.includes("silent")) return [];
+    if (kind === "pattern")
+      return [{ from, to, name, isFunction: false, why: states.length > 0 ? "no_process" : "no_node" }];
     const why = states.includes("not ready") ? "not_ready" : states.length > 0 ? "no_function" : "no_node";
     return [{ id, from, to, name, isFunction: true, why }];
   });
@@ -200,8 +212,6 @@ function silentRoutes({ targets }: BridgeStatus): Unserved[] {
 }
 
 function withoutWorkingNode(targets: BridgeStatus["targets"]): ReturnType<typeof routeNodes> {
-  const works = ({ nodes }: Pick<BridgeStatus["targets"][number], "nodes">): boolean =>
-    nodes.some(({ state }) => state === "up" || state === "starting" || state === "stopping");
   // The daemon does this every few seconds, so a healthy bridge must not pay for merging a thousand routes.
-  return targets.every(works) ? [] : routeNodes(targets).filter((route) => !works(route));
+  return targets.every(hasWorkingNode) ? [] : routeNodes(targets).filter((route) => !hasWorkingNode(route));
 }

@@ -34,8 +34,9 @@ it("the alert rules are valid, and fire as their tests expect", () => {
   expect(promtool(["check", "rules", `${folder}alerts.yaml`])).toContain("SUCCESS");
   const tests = fileURLToPath(new URL("alerts.test.yaml", import.meta.url));
   promtool(["test", "rules", tests]);
-  const tested =
-    readFileSync(tests, "utf8") + readFileSync(new URL("pools.debian.real.test.ts", import.meta.url), "utf8");
+  const tested = ["alerts.test.yaml", "pools.debian.real.test.ts", "verdicts.debian.real.test.ts"]
+    .map((file) => readFileSync(new URL(file, import.meta.url), "utf8"))
+    .join();
   const alerts = readFileSync(`${folder}alerts.yaml`, "utf8").matchAll(/alert: (\w+)/g);
   expect(Array.from(alerts, ([, name]) => name!).filter((name) => !tested.includes(name))).toEqual([]);
 });

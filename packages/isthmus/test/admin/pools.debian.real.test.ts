@@ -42,7 +42,11 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
    * Expects the results of queries after 20 minutes, in which the pool `eu` is healthy and `us` has these
    * bridges.
    */
-  function check(us: readonly Series[], results: Readonly<Record<string, Record<string, number>>>): void {
+  function check(
+    us: readonly Series[],
+    results: Readonly<Record<string, Record<string, number>>>,
+    at = "20m",
+  ): void {
     const input_series = [
       bridge("eu", 0),
       bridge("eu", 1),
@@ -50,7 +54,7 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     ].flat();
     const promql_expr_test = Object.entries(results).map(([expr, samples]) => ({
       expr,
-      eval_time: "20m",
+      eval_time: at,
       exp_samples: Object.entries(samples).map(([labels, value]) => ({ labels, value })),
     }));
     const work = mkdtempSync(join(tmpdir(), "isthmus-"));
@@ -82,6 +86,13 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
       [perPool("Connected nodes")]: each(2, 2),
       [perPool("Pool size", 2)]: each(1, 1),
     });
+  });
+
+  it("raise one alert for each pair of clusters when a node is scaled away", () => {
+    const up = (name: string) => `isthmus_route_nodes{from="shop",to="billing",name="${name}",state="up"}`;
+    const fewer = { [up("a")]: "2x59 1x20", [up("b")]: "2x59 1x20" };
+    const degraded = `count by (${label}) (ALERTS{alertname="IsthmusRouteDegraded",alertstate="firing"})`;
+    check([fewer, fewer], { [degraded]: { [`{${label}="us"}`]: 1 } }, "76m");
   });
 
   it("do not hide each other's outage", () => {

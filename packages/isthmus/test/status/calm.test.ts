@@ -55,7 +55,7 @@ describe("no alarm comes from", () => {
     scene.work.fill(scene.takes(400));
     await calmlyDuring(scene, 60, (at) => scene.call(0, { timeoutMs: isCancelled(scene, at) ? 100 : 5000 }));
     expect(scene.overview().problems).toMatchObject([{ level: "notice", code: "calls_cancelled" }]);
-    expectEverywhere(scene, /100 % succeeded. Callers cancelled \d+ other calls/);
+    expectEverywhere(scene, /calls, and 2[\d.]+ % succeeded. Callers cancelled \d+ of them/);
   });
 
   it("cancelled calls, although a route's row does not count them as successes", async () => {
@@ -140,9 +140,9 @@ describe("a problem is not listed as ended", () => {
   it("beyond the latest twenty", async () => {
     await using scene = await startScene();
     await scene.during(2);
-    const leftOut = Array.from({ length: 15 }, (_, at) => ({ to: "billing", node: `billing${at}@h` }));
-    for (const from of ["shop", "partner"]) {
-      const pool = { clusters: [], leftOut: leftOut.map((one) => ({ ...one, from })) };
+    const leftOut = Array.from({ length: 15 }, (_, at) => ({ from: "billing", node: `node${at}@h` }));
+    for (const to of ["shop", "partner"]) {
+      const pool = { clusters: [], leftOut: leftOut.map((one) => ({ ...one, to, node: to + one.node })) };
       scene.edit = (bridge) => ({ ...bridge, pool });
       await scene.during(5);
     }

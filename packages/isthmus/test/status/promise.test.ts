@@ -7,6 +7,7 @@ import { parseTerm } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { BRIDGE_FLAGS } from "../../../bridge/src/connections/membership.ts";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
+import { RouteRates } from "../../console/routes.js";
 import { Metrics } from "../../src/admin/metrics.ts";
 import { changed, FUNCTIONS, PUB_SUB, type Scene, startScene, unreachable } from "./scene.ts";
 
@@ -143,7 +144,7 @@ describe("calls", () => {
     await scene.during(10, (at) => scene.call(Math.min(at, 4)));
     scene.work.fill((i) => (i === 4 ? scene.takes(2000)() : OK));
     await scene.during(20, (at) => Promise.all([scene.call(at % 4), scene.call(4)]));
-    scene.expectShown("warning", /slow.{0,20}api:f4\/0 and 4 more/);
+    scene.expectShown("warning", /slow.{0,20}api:f4\/0 on /);
   });
 
   it("stay a warning while they are slow for longer than they were fast", async () => {
@@ -326,7 +327,7 @@ describe("a cluster that cannot be reached", () => {
           "shop cannot call api:f0/0 and 2 more in billing.",
           "partner cannot call api:f0/0 in billing.",
           "No message to Shop.PubSub crosses from shop to billing.",
-          "12 calls from shop to billing failed.",
+          "12 calls from shop to billing failed in the last 5 minutes.",
         ],
       },
     ]);
@@ -419,5 +420,30 @@ describe("a condition", () => {
     scene.edit = (bridge) => ({ ...bridge, directConnections: [direct] });
     scene.expectShown("outage", /partner and shop have merged.*no node of billing/);
     expect(scene.screens()["status of a pool"]).not.toContain("The boundary is strict");
+  });
+});
+
+describe("a route without a node", () => {
+  it("is an outage if its name is a pattern, before anybody calls it", async () => {
+    const workers = { from: "shop", to: "billing", name: "worker_*", nodes: ["jobs*"] };
+    await using scene = await startScene({ routes: [...FUNCTIONS, workers] });
+    await scene.during(6);
+    scene.expectShown("outage", /No connected node of billing matches/, /worker_\*/);
+  });
+
+  it("is only a warning if the route that stands in has a node that is still starting", async () => {
+    const first = { ...FUNCTIONS[0], to: "partner", nodes: ["nobody*"], priority: 0 };
+    await using scene = await startScene({ routes: [first, { ...FUNCTIONS[0], position: 1, priority: 1 }] });
+    const starting = (target) => ({
+      ...target,
+      nodes: target.nodes.map((one) => ({ ...one, state: "starting" })),
+    });
+    scene.edit = (bridge) => ({ ...bridge, targets: bridge.targets.map(starting) });
+    await scene.during(6);
+    scene.expectShown("warning", /Another route or bridge takes these calls/);
+    const routes = new RouteRates().next(scene.overview(), 0);
+    expect(routes.find(({ to }) => to === "billing")!.nodes.map(({ isWorking }) => isWorking)).toContain(
+      true,
+    );
   });
 });

@@ -9,6 +9,7 @@ import { OK, routesOf, startService } from "../../../bridge/test/balancing/servi
 import { describeEvidence } from "../../console/evidence.js";
 import { RouteRates } from "../../console/routes.js";
 import { headingOf, isSerious, stateOf } from "../../console/words.js";
+import { Metrics } from "../../src/admin/metrics.ts";
 import { History } from "../../src/run/history.ts";
 import { problemsOf } from "../../src/status/conditions.ts";
 import { wrapped } from "../../src/status/text/fit.ts";
@@ -37,17 +38,30 @@ export async function startScene({ routes = FUNCTIONS, ...options }: Record<stri
   const { clusters, clock } = service;
   service.work.fill(() => OK);
   const started = Date.now();
+  const metrics = new Metrics();
 
   const scene = {
     ...service,
     /** Changes the bridge's status, for what cannot happen without a network. */
     edit: (bridge) => bridge,
+    lostLogLines: 0,
     status() {
       const now = sampled();
       const status = { ...now, recent: history.recent(now.bridge) };
       return { ...status, problems: problemsOf(status, started) };
     },
     overview: () => overviewOf(scene.status(), READY),
+    metrics: () => metrics.collect(scene.status(), READY),
+
+    /** Makes the bridge take the nodes of a cluster for discovered ones, which nodes in memory are not. */
+    discover(cluster: string) {
+      clusters.bridge.router(cluster).dials = () => true;
+    },
+    /** Replaces the history, as a reload does that adds the admin server. */
+    restartHistory() {
+      history.close();
+      history = startHistory();
+    },
 
     /** Lets time pass, and calls `each` twice a second. */
     async during(seconds: number, each: (at: number) => unknown = () => undefined) {
@@ -130,13 +144,19 @@ export async function startScene({ routes = FUNCTIONS, ...options }: Record<stri
 
     async [Symbol.asyncDispose]() {
       history.close();
+      metrics.close();
       await clusters.close();
     },
   };
 
   function sampled() {
     const configuration = { ...RUNNING.configuration, refused: undefined };
-    const daemon = { availability: undefined, configuration, certificates: [], lostLogLines: 0 };
+    const daemon = {
+      availability: undefined,
+      configuration,
+      certificates: [],
+      lostLogLines: scene.lostLogLines,
+    };
     const uptimeSeconds = Math.floor(clock.now() / 1000);
     return {
       ...RUNNING,
@@ -147,7 +167,9 @@ export async function startScene({ routes = FUNCTIONS, ...options }: Record<stri
     };
   }
   const logger = { ...silentLogger, error: ({ err }) => expect.fail(err.stack) };
-  const history = new History({ status: sampled, clock, logger, dateNow: () => started + clock.now() });
+  const startHistory = () =>
+    new History({ status: sampled, clock, logger, dateNow: () => started + clock.now() });
+  let history = startHistory();
   return scene;
 }
 

@@ -1,0 +1,120 @@
+// Makes one row of facts for each node of a cluster. The console and the CLI share it.
+
+/** @import { ClusterStatus, ConnectionFacts, LossReason } from "@isthmus/bridge" */
+import { ago, counted, duration, size, times } from "./words.js";
+
+/**
+ * @typedef {object} NodeRow
+ * @property {string} node
+ * @property {"connected" | "missing" | "lost"} presence a missing node is one that the bridge still dials
+ * @property {"away" | "slow" | "up" | "hidden" | "idle"} state
+ * @property {string} note
+ * @property {ConnectionFacts | undefined} facts
+ */
+
+/** Further rows are folded, unless their nodes are unusual. */
+const MAX_ROWS = 10;
+const MAX_UNUSUAL_ROWS = 20;
+/** A round trip is unusual if it takes this long, and this many times as long as the cluster's median. */
+const OUTLIER = { ms: 100, factor: 5 };
+const SLOW_TRIP_MS = 2000;
+
+/** @type {Record<LossReason, string>} */
+const REASONS = {
+  closed: "closed",
+  reset: "reset",
+  timeout: "tick timeout",
+  stalled: "cut off for not reading",
+  replaced: "replaced by a new connection",
+  error: "an error, see the log",
+};
+
+/**
+ * The nodes that are connected or should be, with those that are away first.
+ * @param {ClusterStatus} cluster
+ */
+export function nodesOf({ connected, topologies, connections = [] }) {
+  const factsOf = new Map(connections.map((facts) => [facts.node, facts]));
+  /** @type {Map<string, NodeRow>} */
+  const rows = new Map();
+  for (const { node, state, error } of topologies.flatMap(({ nodes }) => nodes))
+    if (state !== "connected")
+      rows.set(node, {
+        node,
+        presence: "missing",
+        state: "away",
+        note: error ?? state,
+        facts: factsOf.get(node),
+      });
+
+  for (const { node, hidden, slow, silent } of connected) {
+    const facts = factsOf.get(node);
+    const isSlow = slow || (facts?.roundTripMs ?? 0) > SLOW_TRIP_MS;
+    const state = silent ? "away" : isSlow ? "slow" : hidden ? "hidden" : "up";
+    const note = silent ? "silent" : state === "up" ? "" : state;
+    rows.set(node, { node, presence: "connected", state, note, facts });
+  }
+  const order = ["away", "slow", "up", "hidden"];
+  return [...rows.values()].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+}
+
+/**
+ * Adds the nodes that have gone for good, puts the unusual nodes first, and folds what does not fit.
+ * @param {ClusterStatus} cluster
+ */
+export function nodeRows(cluster) {
+  const present = nodesOf(cluster);
+  const names = new Set(present.map(({ node }) => node));
+  /** @type {NodeRow[]} */
+  const gone = (cluster.connections ?? [])
+    .filter(({ node }) => !names.has(node))
+    .map((facts) => ({ node: facts.node, presence: "lost", state: "idle", note: "", facts }));
+
+  const trips = present.flatMap(({ facts }) => facts?.roundTripMs ?? []).sort((a, b) => a - b);
+  const outlierMs = Math.max(OUTLIER.ms, OUTLIER.factor * (trips[(trips.length - 1) >> 1] ?? 0));
+  /** @type {(row: NodeRow) => number} */
+  const lossesOf = ({ facts }) => (facts?.isDiscovered ? facts.lostLastHour : 0);
+  /** @type {(row: NodeRow) => boolean} */
+  const hasTrouble = ({ state, facts }) =>
+    state === "away" || state === "slow" || (facts?.roundTripMs ?? 0) >= outlierMs;
+  // Every deployment loses each node once.
+  /** @type {(row: NodeRow) => boolean} */
+  const isUnusual = (row) => hasTrouble(row) || lossesOf(row) > 1;
+
+  const order = ["away", "slow", "up", "hidden", "idle"];
+  const rows = [...present, ...gone].sort(
+    (a, b) =>
+      Number(isUnusual(b)) - Number(isUnusual(a)) ||
+      order.indexOf(a.state) - order.indexOf(b.state) ||
+      lossesOf(b) - lossesOf(a) ||
+      a.node.localeCompare(b.node, "en", { numeric: true }),
+  );
+  const count = Math.max(MAX_ROWS, Math.min(MAX_UNUSUAL_ROWS, rows.filter(isUnusual).length));
+  return { shown: rows.slice(0, count), folded: rows.slice(count) };
+}
+
+/**
+ * Sums up the folded rows, such as `50 more nodes, with round trips of up to 3 ms and 0 B waiting`.
+ * @param {readonly NodeRow[]} rows
+ */
+export function foldedNodes(rows) {
+  const away = rows.filter(({ presence }) => presence !== "connected").length;
+  const nodes = `${counted(rows.length, "more node")}${away > 0 ? ` (${away} not connected)` : ""}`;
+  const timed = rows.flatMap(({ facts }) => (facts?.roundTripMs === undefined ? [] : facts));
+  if (timed.length === 0) return nodes;
+  const longest = Math.max(...timed.map(({ roundTripMs = 0 }) => roundTripMs));
+  const waiting = Math.max(...timed.map(({ waitingBytes }) => waitingBytes));
+  return `${nodes}, with round trips of up to ${duration(longest)} and up to ${size(waiting)} waiting`;
+}
+
+/**
+ * Such as `3 times, last 20 s ago (closed, reset)`. It is undefined for a node that was not lost.
+ * @param {ConnectionFacts} facts
+ */
+export function lossesText({ lostLastHour, losses }) {
+  const [latest] = losses;
+  if (latest === undefined) return undefined;
+  const reasons = new Set(losses.map(({ reason }) => REASONS[reason] ?? reason));
+  const when = `${lostLastHour > 1 ? "last " : ""}${ago(latest.secondsAgo)}`;
+  return `${times(lostLastHour)}, ${when} (${[...reasons].join("; ")})`;
+}
