@@ -1,6 +1,7 @@
 // Collects the problems that one bridge has at this moment, as opposed to the causes of its last five
 // minutes.
 
+import { groupBy } from "@isthmus/bridge/internal";
 import type { CompleteStatus, Problem } from "../../console/overview.js";
 import { counted, firstFew, keyOf, readable } from "../../console/words.js";
 import type { UnreadyReason } from "../admin/readiness.ts";
@@ -11,11 +12,12 @@ import { failingNodes, routeProblems } from "./routes.ts";
 
 const MAX_HOLDS = 2;
 const MAX_NODES = 3;
+const MAX_CLUSTERS = 8;
 
 /** @param elsewhere the keys of the routes that another bridge of the pool serves */
 export function currentProblems(report: Report, elsewhere: ReadonlySet<string>): Problem[] {
   const { bridge, unready, uptimeSeconds } = report;
-  const own = [...unready.map(describeUnready), ...conditionsOf(report, Date.now())];
+  const own = [...describeUnready(unready), ...conditionsOf(report, Date.now())];
   // A standby has no bridge.
   if (bridge === undefined) return own;
 
@@ -31,9 +33,19 @@ export function currentProblems(report: Report, elsewhere: ReadonlySet<string>):
   return withClusterEntries(all, bridge, elsewhere);
 }
 
-function describeUnready({ cluster, reason }: UnreadyReason): Problem {
-  const title = cluster === undefined ? "The bridge is not ready." : `The bridge is not ready in ${cluster}.`;
-  return problem("bridge_not_ready", cluster ?? "", title, `It ${reason}`.replace(/\.?$/, "."));
+/** A starting bridge has the same reason in every cluster. */
+function describeUnready(unready: readonly UnreadyReason[]): Problem[] {
+  return Array.from(
+    groupBy(unready, ({ reason }) => [reason]),
+    ([reason, same]) => {
+      const clusters = firstFew(
+        same.flatMap(({ cluster }) => cluster ?? []),
+        MAX_CLUSTERS,
+      );
+      const title = clusters === "" ? "The bridge is not ready." : `The bridge is not ready in ${clusters}.`;
+      return problem("bridge_not_ready", clusters, title, `It ${reason}`.replace(/\.?$/, "."));
+    },
+  );
 }
 
 function held({ pool }: CompleteStatus): Problem[] {

@@ -1,7 +1,9 @@
 // The views say each thing once, and only while it matters.
 import { expect, it } from "vitest";
+import { NOT_LISTED } from "../../../bridge/src/pool/cluster-list.ts";
 import { OK, raises } from "../../../bridge/test/balancing/service.ts";
 import { isSerious } from "../../console/words.js";
+import { listProblems } from "../admin/views.ts";
 import { changed, FUNCTIONS, type Scene, startScene, unreachable } from "./scene.ts";
 
 const AWAY = "billing9@h";
@@ -82,6 +84,16 @@ it("a bridge that starts before its applications lists nothing as ended once the
     await scene.during(15);
   }
   expect(scene.overview()).toMatchObject({ problems: [], ended: [] });
+});
+
+it("a starting bridge says once that it is not listed, and not for a cluster that it cannot reach", async () => {
+  await using scene = await startScene();
+  scene.edit = unreachable("partner", NOT_REGISTERED);
+  const reasons = ["shop", "partner", "billing"].map((cluster) => ({ cluster, reason: NOT_LISTED }));
+  expect(listProblems([{ ...scene.status(), readiness: { ready: false, reasons } }])).toMatchObject([
+    { title: "The bridge is not ready in shop, billing." },
+    { code: "cluster_unreachable", cluster: "partner" },
+  ]);
 });
 
 it("status says OUTAGE in its first line, and has each entry under its level", async () => {
