@@ -8,6 +8,7 @@ import { startBridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../../../../test/support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../../../../test/support/epmd.ts";
+import { heartbeatKey, sealHeartbeat } from "../../../strategies/src/authenticated-gossip/packet.ts";
 import { encodeHeartbeat } from "../../../strategies/src/gossip/packet.ts";
 import { answerTo, NameServer } from "../../../strategies/test/dns/name-server.ts";
 import { isthmus } from "./support/isthmus.ts";
@@ -64,21 +65,32 @@ const formFile = (topology: object, node: object = {}) =>
   write({ node: { name: NODES[0], cookie: "biscuit", ...node }, topologies: { shop: topology } });
 
 /** The options of a gossip on loopback, to which each of the nodes sends a heartbeat in turn. */
-async function gossipOf(...nodes: string[]) {
+function gossipOf(...nodes: string[]) {
+  return heartbeatsOf("gossip", encodeHeartbeat, nodes);
+}
+
+async function heartbeatsOf(strategy: string, encode: (node: string) => Buffer, nodes: string[]) {
   const port = await freePort();
   const socket = createSocket("udp4");
   let turn = 0;
-  const beat = () => socket.send(encodeHeartbeat(nodes[turn++ % nodes.length]), port, "127.0.0.1");
+  const beat = () => socket.send(encode(nodes[turn++ % nodes.length]), port, "127.0.0.1");
   const timer = nodes.length > 0 ? setInterval(beat, 50) : undefined;
   onTestFinished(() => {
     clearInterval(timer);
     socket.close();
   });
   const config = { port, if_addr: "127.0.0.1", multicast_addr: "127.0.0.1", broadcast_only: true };
-  return { strategy: "gossip", config: { ...config, heartbeat_interval: nodes.length > 0 ? 1000 : 10 } };
+  return { strategy, config: { ...config, heartbeat_interval: nodes.length > 0 ? 1000 : 10 } };
 }
 
 describe("check --connect", () => {
+  it("takes the key of authenticated gossip from the cookie, as a dry run does", LONG, async () => {
+    const seal = (node: string) => sealHeartbeat({ node, time: Date.now() }, heartbeatKey("biscuit"));
+    const topology = await heartbeatsOf("authenticated-gossip", seal, NODES);
+    expect(await run("check", "--connect", bridgeFile(topology))).toMatchObject({ status: 0 });
+    expect((await run("form", "--dry-run", formFile(topology))).text).toContain(`would connect  ${NODES[1]}`);
+  });
+
   it("hears every node of a gossip, and says what it has verified", async () => {
     const old = "isthmus_shop_gateway_4390_0123abcd@localhost";
     const { status, text } = await run("check", "--connect", bridgeFile(await gossipOf(old, ...NODES)));
