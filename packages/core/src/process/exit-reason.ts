@@ -1,35 +1,32 @@
-import { encode, type Term, type TermWriter, tuple } from "@isthmus/etf";
+import { type Term, tuple } from "@isthmus/etf";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { BodySource } from "../channel/frame-writer.ts";
 import { coreError } from "../errors.ts";
 import { JS_ERROR, NOCATCH } from "./atoms.ts";
+import { EncodedBody } from "./bodies.ts";
 import { describeSafely } from "./error-text.ts";
 import { contextWith } from "./term-shape.ts";
 
 /** The exit reason of a process, encoded once for all remote links and monitors. */
-export class ExitReason implements BodySource {
+export class ExitReason {
   readonly term: Term;
-  #bytes: Buffer | undefined;
+  #body: BodySource | undefined;
 
   constructor(term: Term) {
     this.term = term;
   }
 
-  writeTo(out: TermWriter): void {
-    this.#bytes ??= this.#encode();
-    out.copy(this.#bytes, 1, this.#bytes.length);
-  }
-
   /**
-   * Encodes the reason. A process must be able to exit with any reason, so a reason that cannot be encoded is
+   * The encoded reason. A process must be able to exit with any reason, so a reason that cannot be encoded is
    * replaced with `{js_error, Message}`.
    */
-  #encode(): Buffer {
+  get body(): BodySource {
     try {
-      return encode(this.term);
+      this.#body ??= new EncodedBody(this.term);
     } catch (error) {
-      return encode(jsError(error));
+      this.#body = new EncodedBody(jsError(error));
     }
+    return this.#body;
   }
 }
 

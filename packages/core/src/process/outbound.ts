@@ -1,10 +1,11 @@
 import { FLAG } from "@isthmus/dist-handshake";
-import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, type Tuple } from "@isthmus/etf";
+import { type Atom, Pid, type Reference, type Term, type Tuple } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
 import { TermBody } from "../channel/body.ts";
 import type { BodySource } from "../channel/frame-writer.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
+import { DirectBody, EncodedBody } from "./bodies.ts";
 import type { ProcessContext } from "./context.ts";
 import type { ExitReason } from "./exit-reason.ts";
 import type { LocalLoop } from "./local-loop.ts";
@@ -53,6 +54,7 @@ export interface OutboundOptions {
 }
 
 type Write = (connection: Connection) => void;
+type WriteBody = (connection: Connection, body: BodySource) => void;
 
 /** The signals that are queued for one node while we connect to it. */
 interface Queue {
@@ -64,34 +66,6 @@ interface Queue {
   calls: number;
 }
 
-/** A term that is encoded immediately, to be sent once the connection is up. */
-class EncodedBody implements BodySource {
-  readonly #bytes: Buffer;
-
-  constructor(term: Term) {
-    this.#bytes = encode(term);
-  }
-
-  writeTo(out: TermWriter): void {
-    out.copy(this.#bytes, 1, this.#bytes.length);
-  }
-}
-
-/**
- * The body of an application's message. Its binaries are copied, because the application may reuse them as
- * soon as `send` returns.
- */
-class MessageBody extends TermBody {
-  override writeTo(out: TermWriter): void {
-    out.copiesBinaries = true;
-    try {
-      super.writeTo(out);
-    } finally {
-      out.copiesBinaries = false;
-    }
-  }
-}
-
 /**
  * Sends the signals of local processes. A signal for a connected node is written immediately, and a signal
  * for an unconnected node is queued in order until that node is connected. A signal for a local process goes
@@ -100,6 +74,9 @@ class MessageBody extends TermBody {
  * We never open a connection just to send an answer, or to end a link or monitor. We also drop EXIT, UNLINK,
  * UNLINK_ID and UNLINK_ID_ACK if the receiving pid has an old creation, because a BEAM would treat them as a
  * protocol error.
+ *
+ * Encoding a term can run the application's code, such as a getter, in the middle of a frame. If that code
+ * sends a signal, the signal is queued until the frame is complete.
  */
 export class Outbound {
   readonly #context: ProcessContext;
@@ -108,7 +85,10 @@ export class Outbound {
   readonly #lost: OutboundOptions["lost"];
   readonly #maxQueued: number;
   readonly #queues = new Map<Atom, Queue>();
-  readonly #body = new MessageBody();
+  readonly #body = new DirectBody();
+  #isWriting = false;
+  /** Starts the queues that were created in the middle of a frame. */
+  readonly #afterFrame: (() => void)[] = [];
   readonly #token = new TermBody();
   #loss: IsthmusError | undefined;
 
@@ -167,13 +147,7 @@ export class Outbound {
       this.#loop.push(() => this.#local().message(to, message, token));
       return;
     }
-    const connection = this.#open(node);
-    if (connection !== undefined) {
-      connection.signals.send(from, to, this.#body.of(message), this.#tokenFor(connection, token));
-      return;
-    }
-    const body = new EncodedBody(message);
-    this.#enqueueMessage(node, (opened) =>
+    this.#sendMessage(node, message, (opened, body) =>
       opened.signals.send(from, to, body, this.#tokenFor(opened, token)),
     );
   }
@@ -184,13 +158,7 @@ export class Outbound {
       this.#loop.push(() => this.#local().messageToName(name, message, token));
       return;
     }
-    const connection = this.#open(node);
-    if (connection !== undefined) {
-      connection.signals.sendName(from, name, this.#body.of(message), this.#tokenFor(connection, token));
-      return;
-    }
-    const body = new EncodedBody(message);
-    this.#enqueueMessage(node, (opened) =>
+    this.#sendMessage(node, message, (opened, body) =>
       opened.signals.sendName(from, name, body, this.#tokenFor(opened, token)),
     );
   }
@@ -205,14 +173,7 @@ export class Outbound {
       this.#loop.push(() => this.#local().messageToAlias(alias, message, token));
       return;
     }
-    const connection = this.#open(node);
-    if (connection !== undefined) {
-      if (connection.signals.aliases)
-        connection.signals.sendAlias(from, alias, this.#body.of(message), this.#tokenFor(connection, token));
-      return;
-    }
-    const body = new EncodedBody(message);
-    this.#enqueueMessage(node, (opened) => {
+    this.#sendMessage(node, message, (opened, body) => {
       if (opened.signals.aliases) opened.signals.sendAlias(from, alias, body, this.#tokenFor(opened, token));
     });
   }
@@ -268,7 +229,9 @@ export class Outbound {
   exit(from: Pid, to: Pid, reason: ExitReason, token?: Tuple): void {
     if (to.node === this.#self) this.#loop.push(() => this.#local().exit(from, to, reason.term));
     else
-      this.#ifCurrent(to, (opened) => opened.signals.exit(from, to, reason, this.#tokenFor(opened, token)));
+      this.#ifCurrent(to, (opened) =>
+        opened.signals.exit(from, to, reason.body, this.#tokenFor(opened, token)),
+      );
   }
 
   monitor(from: Pid, target: Pid | Atom, node: Atom, ref: Reference): void {
@@ -291,7 +254,7 @@ export class Outbound {
       this.#loop.push(() => this.#local().down(watcher, ref, reason.term, this.#self));
     else
       this.#ifConnected(watcher.node, ({ signals }) =>
-        signals.down(from, watcher, ref, reason, sender ?? (from instanceof Pid ? from : 0)),
+        signals.down(from, watcher, ref, reason.body, sender ?? (from instanceof Pid ? from : 0)),
       );
   }
 
@@ -314,22 +277,20 @@ export class Outbound {
     const { ref, from, groupLeader, module, function: name, args, options } = request;
     // Copy into a plain array so that the arguments are encoded as a list. An array from @isthmus/client may
     // be marked as a tuple.
-    const body = new EncodedBody([...args]);
+    const list = [...args];
     const mfa = { module, function: name, arity: args.length };
-    this.#whenConnected(node, (connection) => {
-      const traced = this.#tokenFor(connection, token);
-      if (!supportsSpawn(connection)) unsupported();
-      else
-        connection.signals.spawnRequest(
-          ref,
-          from,
-          groupLeader,
-          mfa,
-          new TermBody().of(options),
-          body,
-          traced,
-        );
-    });
+    const write: WriteBody = (opened, body) => {
+      const traced = this.#tokenFor(opened, token);
+      opened.signals.spawnRequest(ref, from, groupLeader, mfa, new TermBody().of(options), body, traced);
+    };
+
+    const connection = this.#open(node);
+    if (connection !== undefined && supportsSpawn(connection)) {
+      this.#writeNow(connection, list, write);
+      return;
+    }
+    const encoded = new EncodedBody(list);
+    this.#whenConnected(node, (opened) => (supportsSpawn(opened) ? write(opened, encoded) : unsupported()));
   }
 
   spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom): void {
@@ -341,6 +302,28 @@ export class Outbound {
   /** Connects to `node` if necessary. */
   connect(node: Atom): void {
     if (node !== this.#self) this.#whenConnected(node, () => undefined);
+  }
+
+  #sendMessage(node: Atom, message: Term, write: WriteBody): void {
+    const connection = this.#open(node);
+    if (connection !== undefined) {
+      this.#writeNow(connection, message, write);
+      return;
+    }
+    const body = new EncodedBody(message);
+    this.#enqueueMessage(node, (opened) => write(opened, body));
+  }
+
+  #writeNow(connection: Connection, term: Term, write: WriteBody): void {
+    this.#isWriting = true;
+    this.#body.term = term;
+    try {
+      write(connection, this.#body);
+    } finally {
+      this.#isWriting = false;
+      this.#body.term = false;
+      while (this.#afterFrame.length > 0) this.#afterFrame.shift()?.();
+    }
   }
 
   /** Like a BEAM, we leave out the token if the peer cannot read its label. */
@@ -357,10 +340,11 @@ export class Outbound {
   }
 
   /**
-   * Returns the open connection to `node`. Returns undefined if there is none, or if earlier signals are
-   * still queued and must be sent first.
+   * Returns the open connection to `node`. Returns undefined if there is none, or if an earlier signal is
+   * still queued or being written.
    */
   #open(node: Atom): Connection | undefined {
+    if (this.#isWriting) return undefined;
     return this.#queues.size > 0 && this.#queues.has(node) ? undefined : this.#context.connection(node);
   }
 
@@ -375,13 +359,8 @@ export class Outbound {
    * It never opens a connection.
    */
   #ifConnected(node: Atom, write: Write): void {
-    const queue = this.#queues.get(node);
-    if (queue !== undefined) {
-      queue.writes.push(write);
-      return;
-    }
-    const connection = this.#context.connection(node);
-    if (connection !== undefined) write(connection);
+    if (this.#queues.has(node) || this.#context.connection(node) !== undefined)
+      this.#whenConnected(node, write);
   }
 
   #enqueueMessage(node: Atom, write: Write): void {
@@ -398,7 +377,12 @@ export class Outbound {
     }
     const queue = { writes: [write], messages: 0, dropped: 0, calls: 0 };
     this.#queues.set(node, queue);
-    this.#context.whenConnected(node, (connection, error) => this.#connected(node, queue, connection, error));
+    const start = (): void =>
+      this.#context.whenConnected(node, (connection, error) =>
+        this.#connected(node, queue, connection, error),
+      );
+    if (this.#isWriting) this.#afterFrame.push(start);
+    else start();
     return queue;
   }
 
