@@ -17,7 +17,7 @@
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Term, TermMap, type Tuple } from "@isthmus/etf";
-import { charlist } from "../values/to-term.ts";
+import { charlist } from "../values/scalars.ts";
 
 /** How many bytes may be on their way to the client. */
 export const WINDOW_BYTES = 512 * 1024;

@@ -47,7 +47,7 @@ export function convertedValue(term: Term, profile: Profile): unknown {
  * conversion.
  */
 export function isTermObject(value: object): value is Term & object {
-  return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
+  return !Array.isArray(value) && kindOf(value) !== undefined && !isMap(value);
 }
 
 function isOpaque(value: unknown): boolean {

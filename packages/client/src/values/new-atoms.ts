@@ -6,19 +6,28 @@ import { clientError } from "../errors.ts";
  * atom, and crashes when it has about a million atoms.
  */
 const MAX_NEW_ATOMS = 10_000;
-const made = new Set<string>();
+const made = new Map<string, Atom>();
+
+/** Returns an atom that {@link newAtom} has made before. */
+export function knownAtom(text: string): Atom | undefined {
+  return made.get(text);
+}
 
 /**
  * Returns the atom for a property name, or for a string that replaces an atom. Throws once too many different
  * atoms have been created.
  */
 export function newAtom(text: string): Atom {
-  if (made.size >= MAX_NEW_ATOMS && !made.has(text)) {
+  const known = knownAtom(text);
+  if (known !== undefined) return known;
+
+  if (made.size >= MAX_NEW_ATOMS) {
     throw clientError(
       "ATOM_LIMIT",
       `This process has already sent ${MAX_NEW_ATOMS} different names as atoms. That is the limit, because a BEAM never frees atoms. Wrap untrusted data in stringKeys(data), so that its keys are sent as strings.`,
     );
   }
-  made.add(text);
-  return atom(text);
+  const created = atom(text);
+  made.set(text, created);
+  return created;
 }

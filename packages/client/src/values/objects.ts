@@ -1,5 +1,4 @@
 /** Helpers for inspecting the application's objects while they are converted to terms. */
-import { isMap } from "node:util/types";
 import { Atom, kindOf, type Term, TermMap } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
 import { isKeyword, type Siblings } from "./siblings.ts";
@@ -25,14 +24,23 @@ export function newValueType(value: unknown, others: Siblings, isRecord: boolean
   return others;
 }
 
-/**
- * Finds a property that was set on a keyword list or a `Map` by mistake, as in `map.count = 1`. The
- * conversion would silently drop such a property.
- */
-export function misplacedProperty(value: object, here: Term | undefined): string | undefined {
-  if (isMap(value)) return Object.keys(value)[0];
+/** Refuses a property that was set on a `Map` by mistake, as in `map.count = 1`, instead of dropping it. */
+export function refuseStrayEntry(map: ReadonlyMap<unknown, unknown>): void {
+  const [stray] = Object.keys(map);
+  if (stray !== undefined)
+    throw invalid(
+      `The property "${stray}" of a Map cannot be sent. Use map.set(key, value) to add an entry.`,
+    );
+}
+
+/** Like {@link refuseStrayEntry}, for an array that stands for a keyword list. */
+export function refuseStrayPair(array: readonly unknown[], here: Term | undefined): void {
   const mayBeKeyword = Array.isArray(here) && (here.length === 0 || isKeyword(here));
-  return mayBeKeyword && Array.isArray(value) ? Object.keys(value)[value.length] : undefined;
+  const stray = mayBeKeyword ? Object.keys(array)[array.length] : undefined;
+  if (stray !== undefined)
+    throw invalid(
+      `The property "${stray}" of an array cannot be sent. A keyword list is an array of pairs, so set the key by adding or changing the pair ["${stray}", value].`,
+    );
 }
 
 export function isObject(value: unknown): value is Plain {

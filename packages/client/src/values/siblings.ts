@@ -147,6 +147,9 @@ export class Siblings {
   }
 
   #part(name: string, select: (term: Term) => readonly Term[]): Siblings {
+    // A program's own data has no siblings at all, and must not pay for the search.
+    if (this.terms.length === 0) return this;
+
     this.#parts ??= new Map();
     let part = this.#parts.get(name);
     if (part === undefined) {
@@ -156,3 +159,6 @@ export class Siblings {
     return part;
   }
 }
+
+/** The siblings of a value whose type nothing implies. It has no terms, so its `none` does not matter. */
+export const NO_SIBLINGS: Siblings = new Siblings([], atom("nil"));

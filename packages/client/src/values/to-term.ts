@@ -41,17 +41,25 @@ import {
   invalid,
   isObject,
   isPlainObject,
-  misplacedProperty,
   newValueType,
   ownName,
   type Plain,
+  refuseStrayEntry,
+  refuseStrayPair,
   takesTypes,
 } from "./objects.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
-import { elementsOf, type Field, isKeyword, jsKindsOf, Siblings } from "./siblings.ts";
-import { type JsKind, STRUCT, structForm, structName, structOf } from "./structs.ts";
+import { charlist, checkedNumber, checkWellFormed, writtenAtom } from "./scalars.ts";
+import { elementsOf, type Field, isKeyword, jsKindsOf, NO_SIBLINGS, Siblings } from "./siblings.ts";
+import { type JsKind, structForm, structName, structOf } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
+
+/** The old keys and values of a map, which give a new entry its types. */
+interface Others {
+  readonly keys: Siblings;
+  readonly values: Siblings;
+}
 
 /**
  * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, even if
@@ -81,7 +89,6 @@ clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : to
 /** Converts one JavaScript value, including everything nested in it, to a term. */
 class Conversion {
   readonly #profile: Profile;
-  readonly #nothing: Siblings;
   /**
    * The keys and indexes that lead to the current part. Entries from `#depth` on are left over from earlier
    * parts.
@@ -91,7 +98,6 @@ class Conversion {
 
   constructor(profile: Profile) {
     this.#profile = profile;
-    this.#nothing = new Siblings([], profile.none);
   }
 
   /** The path of the value that is being converted, such as `lines[1].count`. */
@@ -133,6 +139,10 @@ class Conversion {
     return this.convert(value, here, beside, depth + 1);
   }
 
+  #siblings(terms: readonly (Term | undefined)[]): Siblings {
+    return terms.length === 0 ? NO_SIBLINGS : new Siblings(terms, this.#profile.none);
+  }
+
   /**
    * Returns the terms that determine a new value's type. That is the term being replaced if it fits, and
    * otherwise the value's siblings.
@@ -141,10 +151,11 @@ class Conversion {
     // A value that replaces a date or a decimal must keep that type. If the value cannot be converted, it is
     // refused later.
     if (here !== undefined && (structForm(here) !== undefined || jsKindsOf(here).includes(written)))
-      return new Siblings([here], this.#profile.none);
-    const fitting = beside?.written(written) ?? this.#nothing;
+      return this.#siblings([here]);
+    if (beside === undefined || beside === NO_SIBLINGS) return NO_SIBLINGS;
+    const fitting = beside.written(written);
     if (fitting.types.length < 2) return fitting;
-    if (written === "number" && !fitting.types.includes("%Decimal{}")) return this.#nothing;
+    if (written === "number" && !fitting.types.includes("%Decimal{}")) return NO_SIBLINGS;
     const types = fitting.types.join(" and ");
     throw invalid(
       `The type of this new value is ambiguous, because the values next to it have the types ${types}. Write ${EXPLICIT[written]}.`,
@@ -158,55 +169,48 @@ class Conversion {
     if (!isText && typeof value !== "number" && typeof value !== "bigint" && typeof value !== "boolean")
       throw unsupported(`a ${typeof value}`);
     const { terms } = this.#types(isText ? "text" : "number", here, beside);
-    const [type] = terms;
+    if (terms.length === 0) return isText ? this.#newText(value) : checkedNumber(value);
+
+    const type = terms[0];
     const struct = structName(type);
     if (struct !== undefined) return structOf(struct, value, type as Fields, noParts);
     if (isText) return this.#text(value, terms);
-    if (typeof value === "number" && !Number.isFinite(value))
-      throw invalid(
-        `${value} cannot be sent, because the BEAM has no such number. Send null or an atom instead.`,
-      );
     if (kindOf(type) === "float" && Number.isInteger(Number(value))) return new Float(Number(value));
-    if (typeof value !== "number" || !Number.isInteger(value)) return value;
-    if (!Number.isSafeInteger(value))
-      throw invalid(
-        "This number is beyond 2^53, so it may have been rounded. Use a bigint for an exact integer, or float(number) for a float.",
-      );
-    return value;
+    return checkedNumber(value);
+  }
+
+  #newText(text: string): Term {
+    checkWellFormed(text);
+    return this.#profile.charlists ? charlist(text) : text;
   }
 
   #text(text: string, types: readonly Term[]): Term {
-    const [type] = types;
-    if (!text.isWellFormed())
-      throw invalid(
-        "This string contains a lone surrogate, which can happen when slice() cuts a character in half. Call toWellFormed() on it first.",
+    const type = types[0];
+    if (type instanceof Atom)
+      return writtenAtom(
+        text,
+        types.some((term) => (term as Atom).text !== atomText(term as Atom)),
       );
-    if (type instanceof Atom) {
-      const hasModules = types.some((term) => (term as Atom).text !== atomText(term as Atom));
-      const isModule = hasModules ? /^[A-Z]/.test(text) : /^[A-Z]\w*(\.[A-Z]\w*)+$/.test(text);
-      return newAtom(isModule ? `Elixir.${text}` : text);
-    }
-    const isList = type === undefined ? this.#profile.charlists : Array.isArray(type);
-    return isList ? charlist(text) : text;
+    checkWellFormed(text);
+    return Array.isArray(type) ? charlist(text) : text;
   }
 
   #object(value: object, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
+    // The tests of `node:util` are calls into C++, so each value gets as few of them as possible.
+    if (Array.isArray(value)) {
+      refuseStrayPair(value, here);
+      return this.#array(value, here, beside, depth);
+    }
     if (isDate(value)) {
       if (here !== undefined && isSame(here, value, this.#profile)) return here;
       const [type] = this.#types("date", here, beside).terms;
       return structOf(structName(type) ?? DATE_TIME, value, type as Fields | undefined, noParts);
     }
-    const stray = misplacedProperty(value, here);
-    if (stray !== undefined) {
-      const advice = isMap(value)
-        ? "Use map.set(key, value) to add an entry."
-        : `A keyword list is an array of pairs, so set the key by adding or changing the pair ["${stray}", value].`;
-      throw invalid(
-        `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} cannot be sent. ${advice}`,
-      );
+    if (isMap(value)) {
+      refuseStrayEntry(value);
+      return this.#jsMap(value, kindOf(here) === "map" ? (here as Fields) : undefined, depth);
     }
-    if (isMap(value)) return this.#jsMap(value, kindOf(here) === "map" ? (here as Fields) : undefined, depth);
-    if (isSet(value) || Array.isArray(value)) return this.#array(value, here, beside, depth);
+    if (isSet(value)) return this.#array(value, here, beside, depth);
     if (!isPlainObject(value)) throw unsupported(`an object of the class ${value.constructor?.name}`);
     if (isBrokenCopy(value, here))
       throw invalid(
@@ -226,10 +230,11 @@ class Conversion {
     depth: number,
   ): Term {
     const parts = [...value];
+    const isASet = !Array.isArray(value);
     // A set that replaces a list takes its element types from that list.
-    const isForList = isSet(value) && Array.isArray(here);
-    const types = this.#types(isSet(value) && !isForList ? "set" : "array", here, beside);
-    const [type] = types.terms;
+    const isForList = isASet && Array.isArray(here);
+    const types = this.#types(isASet && !isForList ? "set" : "array", here, beside);
+    const type = types.terms[0];
     const own = type === here ? here : undefined;
     if (type instanceof Tuple) {
       const isOption = isKeyword(types.terms as Term[]);
@@ -250,7 +255,7 @@ class Conversion {
       );
     }
     const elements = this.#elements(parts, elementsOf(own), types, depth);
-    const struct = structName(type) ?? (isSet(value) ? MAP_SET : undefined);
+    const struct = structName(type) ?? (isASet ? MAP_SET : undefined);
     return struct === undefined
       ? elements
       : structOf(struct, value, isForList ? undefined : (type as Fields | undefined), () => elements);
@@ -262,6 +267,10 @@ class Conversion {
    * takes the type that the old elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
+    const beside = types.elements;
+    if (old.length === 0)
+      return parts.map((part, index) => this.#part(index, part, undefined, beside, depth));
+
     let known: Map<unknown, Term[]> | undefined;
     let present: Set<unknown> | undefined;
     let removed: Removed | undefined;
@@ -269,7 +278,7 @@ class Conversion {
       const here = old[index];
       const isScalar = typeof part !== "object";
       if (here !== undefined && isScalar && isSame(here, part, this.#profile)) return here;
-      if (part === null || !takesTypes(originOf(part), undefined, types.elements))
+      if (part === null || !takesTypes(originOf(part), undefined, beside))
         return this.#part(index, part, undefined, undefined, depth);
       if (isScalar) {
         known ??= this.#byValue(old);
@@ -279,12 +288,11 @@ class Conversion {
       present ??= new Set(parts.map((other) => originOf(other) ?? other));
       const isGone = (term: Term) =>
         !present?.has(term) && !present?.has(convertedValue(term, this.#profile));
-      if (here === undefined || !isGone(here))
-        return this.#part(index, part, undefined, types.elements, depth);
+      if (here === undefined || !isGone(here)) return this.#part(index, part, undefined, beside, depth);
       if (!(Array.isArray(part) || (isObject(part) && isPlainObject(part))))
-        return this.#part(index, part, here, types.elements, depth);
+        return this.#part(index, part, here, beside, depth);
       removed ??= new Removed(old.filter(isGone), this.#profile);
-      return this.#part(index, part, removed.originalOf(part, here), types.elements, depth);
+      return this.#part(index, part, removed.originalOf(part, here), beside, depth);
     });
   }
 
@@ -314,7 +322,7 @@ class Conversion {
           `A copy of a struct does not remember its types. Modify the original object instead, or send like(original, copy). To create a new ${given}, call struct("${given}", fields).`,
         );
       }
-      return this.#struct(value, new Siblings(types, this.#profile.none), types[0] === here, depth);
+      return this.#struct(value, this.#siblings(types), types[0] === here, depth);
     }
     if (Array.isArray(here) && (here.length === 0 || isKeyword(here)))
       return this.#keyword(value, here, depth);
@@ -323,7 +331,7 @@ class Conversion {
         "An object cannot replace a list. Use an array instead. If you really want to send a map, write new Map([[key, value]]).",
       );
     const types = this.#types("object", here, beside);
-    const [type] = types.terms;
+    const type = types.terms[0];
     if (structName(type) !== undefined) return this.#struct(value, types, type === here, depth);
     return this.#map(value, types, type !== undefined && type === here, depth);
   }
@@ -368,30 +376,34 @@ class Conversion {
 
   #map(value: Plain, types: Siblings, isHere: boolean, depth: number): Term {
     const fields = this.#fields(types, isHere);
-    let others: { readonly keys: Siblings; readonly values: Siblings } | undefined;
+    let others: Others | undefined;
     const entries: [Term, Term][] = [];
-    for (const [name, part] of Object.entries(value)) {
+    for (const name of Object.keys(value)) {
+      const part = value[name];
       // As in JSON, a property that is undefined is left out.
       if (part === undefined) continue;
-      let [key, here, beside] = fields.get(name) ?? [];
-      if (key === undefined) {
-        this.#at(name, depth);
-        others ??= {
-          keys: new Siblings(
-            [...fields.values()].map((field) => field[0]),
-            this.#profile.none,
-          ),
-          values: new Siblings(
-            isHere ? [...fields.values()].map((field) => field[1]) : [],
-            this.#profile.none,
-          ),
-        };
-        key = this.#newKey(name, others.keys);
-        beside = newValueType(part, others.values, key instanceof Atom);
+      const field = fields.size === 0 ? undefined : fields.get(name);
+      if (field !== undefined) {
+        entries.push([field[0], this.#part(name, part, field[1], field[2], depth)]);
+        continue;
       }
-      entries.push([key, this.#part(name, part, here, beside, depth)]);
+
+      this.#at(name, depth);
+      others ??= this.#othersOf(fields, isHere);
+      const key = this.#newKey(name, others.keys);
+      const beside = newValueType(part, others.values, key instanceof Atom);
+      entries.push([key, this.#part(name, part, undefined, beside, depth)]);
     }
     return new TermMap(entries);
+  }
+
+  #othersOf(fields: ReadonlyMap<string, Field>, isHere: boolean): Others {
+    if (fields.size === 0) return NO_OTHERS;
+    const all = [...fields.values()];
+    return {
+      keys: this.#siblings(all.map((field) => field[0])),
+      values: this.#siblings(isHere ? all.map((field) => field[1]) : []),
+    };
   }
 
   #fields(types: Siblings, isHere: boolean): ReadonlyMap<string, Field> {
@@ -403,12 +415,13 @@ class Conversion {
    * or an integer.
    */
   #newKey(name: string, keys: Siblings): Term {
+    if (keys.terms.length === 0) return writtenAtom(name, false);
     if (keys.types.length > 1) {
       throw invalid(
         `The type of this new key is ambiguous, because the map's other keys have the types ${keys.types.join(" and ")}. Send new Map([[key, value]]) instead of an object.`,
       );
     }
-    if (keys.types[0] !== "integer") return this.#text(name, keys.terms.length === 0 ? [STRUCT] : keys.terms);
+    if (keys.types[0] !== "integer") return this.#text(name, keys.terms);
     if (!/^(0|-?[1-9]\d*)$/.test(name))
       throw invalid(
         "The keys of this map are integers, but this key is not an integer. Correct it, or send a Map instead of an object.",
@@ -420,19 +433,23 @@ class Conversion {
    * Converts a `Map`. Its keys keep their JavaScript types, so a string key becomes a binary and not an atom.
    */
   #jsMap(value: ReadonlyMap<unknown, unknown>, here: Fields | undefined, depth: number): Term {
-    const others = here && new Siblings([...here.values()], this.#profile.none);
-    const old = new Set<unknown>(here?.keys());
-    const keys = new Siblings([...old] as Term[], this.#profile.none);
-    const entries = Array.from(value, ([key, part]): [Term, Term] => {
+    const others = here && this.#siblings([...here.values()]);
+    const old = here && new Set<unknown>(here.keys());
+    const keys = old && this.#siblings([...old] as Term[]);
+    const entries: [Term, Term][] = [];
+    // A Map's different strings are different binaries, so they need no search for duplicates.
+    let areKeysDistinct = value[Symbol.iterator] === Map.prototype[Symbol.iterator];
+    for (const [key, part] of value) {
       const name =
         typeof key === "string" && here?.has(key) === true
           ? key
-          : this.#key(key, old.has(key) ? undefined : keys, depth);
+          : this.#key(key, old?.has(key) ? undefined : keys, depth);
       const before = here?.get(name);
       const beside = before === undefined && others && newValueType(part, others, name instanceof Atom);
-      return [name, this.#part(`${key}`, part, before, beside || undefined, depth)];
-    });
-    return new TermMap(entries);
+      entries.push([name, this.#part(`${key}`, part, before, beside || undefined, depth)]);
+      areKeysDistinct &&= typeof name === "string" && name === key;
+    }
+    return areKeysDistinct ? new TermMap(undefined, flatOf(entries)) : new TermMap(entries);
   }
 
   #key(key: unknown, keys: Siblings | undefined, depth: number): Term {
@@ -449,6 +466,7 @@ class Conversion {
 }
 
 const NO_FIELDS: ReadonlyMap<string, Field> = new Map();
+const NO_OTHERS: Others = { keys: NO_SIBLINGS, values: NO_SIBLINGS };
 const DATE_TIME = atom("Elixir.DateTime");
 const MAP_SET = atom("Elixir.MapSet");
 /** The fields that identify a struct's type. They are always copied from the original. */
@@ -464,9 +482,10 @@ const EXPLICIT: Readonly<Record<JsKind, string>> = {
 };
 const noParts = (): Term[] => [];
 
-/** Converts a string to a charlist: `~c"hello"` in Elixir, `"hello"` in Erlang. */
-export function charlist(text: string): number[] {
-  return Array.from(text, (character) => character.codePointAt(0) as number);
+function flatOf(entries: readonly (readonly [Term, Term])[]): Term[] {
+  const flat: Term[] = [];
+  for (const entry of entries) flat.push(entry[0], entry[1]);
+  return flat;
 }
 
 function unsupported(what: string): Error {
