@@ -58,7 +58,14 @@ function start({ setTimeout, clearTimeout }: Timers, ms: number, run: () => void
   // After the process was frozen, a time may already have passed, and Node.js warns of a negative delay.
   const handle = setTimeout(run, Math.min(Math.max(0, ms), MAX_TIMER_MS));
   if (!keepAlive) handle.unref();
-  return { cancel: () => clearTimeout(handle) };
+  return {
+    cancel() {
+      // Node.js discards its list of the timers with one duration when the last referenced one is cleared. A
+      // single caller would then build that list again for each call. Under jsdom, a handle is only a number.
+      handle.unref?.();
+      clearTimeout(handle);
+    },
+  };
 }
 
 /** A timer that fires this late shows that the event loop was blocked. */

@@ -61,10 +61,17 @@ export function spawnOn(
     const ref = runtime.registry.references.next();
     const { pid: from, groupLeader } = process;
     let isAbandoned = false;
-    const call = new PendingCall(process, runtime, options, what, on, (error) => {
-      isAbandoned = process.alive;
-      reject(error);
-    });
+    const call = new PendingCall(
+      process,
+      runtime,
+      options,
+      () => what,
+      on,
+      (error) => {
+        isAbandoned = process.alive;
+        reject(error);
+      },
+    );
     // The call has already failed, and the new process would run until its exit signal arrived.
     if (link && !process.alive) return;
 
