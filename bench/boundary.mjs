@@ -11,6 +11,7 @@ const rows = [
   ROWS.callers,
   { id: "functions", title: "function calls, 64 at a time", command: "function 64 64", figures },
   { id: "terms", title: "calls with a 2 KB term, 64 at a time", command: "call 64", figures },
+  { id: "orders", title: "function calls with 40 Ecto rows, 64 at a time", command: "orders 64 40", figures },
   { id: "broadcasts", title: "broadcasts of 64 bytes", command: "broadcasts 64", figures },
   { id: "large", title: "broadcasts of a 2 KB term", command: "broadcasts", figures },
 ];
@@ -21,10 +22,19 @@ const ATOMS =
     " ",
   );
 
+const ORDER_ATOMS =
+  "__meta__ schema source state loaded prefix context status open email customer_id customer __owner__ __field__ __cardinality__ one inserted_at updated_at".split(
+    " ",
+  );
+const STRUCTS = ["Shop.Order", "Ecto.Schema.Metadata", "Ecto.Association.NotLoaded"];
+
 await beam("sink", "b1", "cookie_b");
 const source = await beam("source", "a1", "cookie_a");
 const other = options.checkout?.[0];
-const untrusted = { boundary: "strict", keys: { untrusted: true, atoms: ATOMS } };
+const untrusted = {
+  boundary: "strict",
+  keys: { untrusted: true, atoms: [...ATOMS, ...ORDER_ATOMS], structs: STRUCTS },
+};
 const subjects = await Promise.all(
   options.untrusted
     ? [
@@ -45,6 +55,8 @@ print(await compare(source, subjects, rows, true));
 async function isthmus(title, name, { boundary, checkout, keys }) {
   const clusters = { a: { ...cluster("a", name), ...keys }, b: cluster("b", name) };
   const groups = [{ from: "a", to: "b", phoenix_pubsub: "Bench", topics: "orders:*" }];
-  const { pid } = await bridge(name, { boundary, clusters, groups, ...RECOMMENDED }, checkout);
+  const orders = { from: "a", to: "b", function: "isthmus_bench:count/1", nodes: "b*", structs: STRUCTS };
+  const routes = [...RECOMMENDED.routes, orders];
+  const { pid } = await bridge(name, { boundary, clusters, groups, ...RECOMMENDED, routes }, checkout);
   return { title, way: clusters.a.node, pids: [pid] };
 }

@@ -1,7 +1,7 @@
 %% The BEAM nodes of the benchmarks, which measure.mjs starts. A `source` reads commands from its input and sends messages.
 %% A `sink` answers them. A `relay` links two clusters in plain Erlang, for comparison with the bridge.
 -module(isthmus_bench).
--export([sink/0, source/0, relay/0, echo/1]).
+-export([sink/0, source/0, relay/0, count/1, echo/1]).
 
 -define(PUBSUB, 'Elixir.Phoenix.PubSub').
 -define(ADAPTER, 'Elixir.Bench.Adapter').
@@ -36,9 +36,12 @@ sink() ->
 %% Stands in for the worker of a Phoenix.PubSub whose only subscriber is `bench`.
 dispatch() -> receive {forward_to_local, _, Payload, _} -> bench ! Payload end, dispatch().
 
-%% The exported function.
+%% The exported functions.
 -spec echo(Term) -> Term.
 echo(Term) -> Term.
+
+-spec count(list()) -> non_neg_integer().
+count(Rows) -> length(Rows).
 
 service(I) -> list_to_atom("service" ++ integer_to_list(I)).
 
@@ -143,11 +146,13 @@ measure("encode", [File], Us, []) ->
 measure("decode", [File], Us, []) ->
     {ok, Bytes} = file:read_file(File),
     repeat(fun() -> binary_to_term(Bytes) end, Us);
-measure(Kind, [Name], Us, [Callers | Size]) when Kind =:= "call"; Kind =:= "function" ->
-    {Start, Term, Node} = {now_us(), term(Size), list_to_atom(Name)},
+measure(Kind, [Name], Us, [Callers | Size]) when Kind =:= "call"; Kind =:= "function"; Kind =:= "orders" ->
+    Term = case Kind of "orders" -> [order(Id) || Id <- lists:seq(1, hd(Size))]; _ -> term(Size) end,
+    {Start, Node} = {now_us(), list_to_atom(Name)},
     Call = case Kind of
         "call" -> fun() -> gen_server:call({bench, Node}, Term, infinity) end;
-        "function" -> fun() -> erpc:call(Node, ?MODULE, echo, [Term]) end
+        "function" -> fun() -> erpc:call(Node, ?MODULE, echo, [Term]) end;
+        "orders" -> fun() -> erpc:call(Node, ?MODULE, count, [Term]) end
     end,
     Caller = fun() -> exit({done, calls(Call, Term, Start, Start + Us, [])}) end,
     Refs = [element(2, spawn_monitor(Caller)) || _ <- lists:seq(1, Callers)],
@@ -282,3 +287,18 @@ term([]) ->
       items => [#{sku => integer_to_binary(1000 + I), qty => I * 37, price => I * 1.25,
                   tags => [new, {discount, I}, <<"promo">>],
                   at => {{2024, 1, I}, {12, 30, 45}, 1700000000000 + I}} || I <- lists:seq(1, 16)]}.
+
+%% The same Ecto row as in capacity.exs.
+order(Id) ->
+    Time = #{'__struct__' => 'Elixir.DateTime', calendar => 'Elixir.Calendar.ISO', year => 2026, month => 11, day => 1,
+             hour => 8, minute => 0, second => 0, microsecond => {0, 0}, time_zone => <<"Etc/UTC">>, zone_abbr => <<"UTC">>,
+             utc_offset => 0, std_offset => 0},
+    #{'__struct__' => 'Elixir.Shop.Order',
+      '__meta__' => #{'__struct__' => 'Elixir.Ecto.Schema.Metadata', schema => 'Elixir.Shop.Order', source => <<"orders">>,
+                      state => loaded, prefix => nil, context => nil},
+      id => Id, status => open, email => <<"user", (integer_to_binary(Id))/binary, "@example.com">>,
+      total => #{'__struct__' => 'Elixir.Decimal', sign => 1, coef => 1200, exp => -2},
+      customer_id => 1000 + Id,
+      customer => #{'__struct__' => 'Elixir.Ecto.Association.NotLoaded', '__owner__' => 'Elixir.Shop.Order',
+                    '__field__' => customer, '__cardinality__' => one},
+      inserted_at => Time, updated_at => Time}.
