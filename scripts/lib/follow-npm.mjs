@@ -1,5 +1,6 @@
 // npm starts a script through a shell, and passes SIGTERM on to that shell only. Debian's dash then exits
 // without telling the script. `exec` in package.json would remove the shell, but cmd.exe does not know it.
+// dash holds back a SIGINT that is sent to npm alone. Ctrl-C is not affected, as it reaches all processes.
 
 const CHECK_MS = 100;
 

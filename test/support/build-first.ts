@@ -2,6 +2,7 @@
 // compiles what has changed, and a single test never passes on an old build.
 import type { TestProject } from "vitest/node";
 import { build } from "../../scripts/lib/ensure-workspace.mjs";
+import { requireUnix } from "../../scripts/lib/run.mjs";
 import { bundleCommand } from "./command.ts";
 
 async function requireBuild(): Promise<void> {
@@ -10,6 +11,7 @@ async function requireBuild(): Promise<void> {
 }
 
 export async function setup(project: TestProject): Promise<void> {
+  requireUnix("vitest");
   project.onTestsRerun(requireBuild);
   await requireBuild();
 }
