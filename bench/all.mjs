@@ -3,10 +3,13 @@
 // An HTML comment above each table names the program that measures it.
 //
 //   node bench/all.mjs [bridge codec ...] [--rounds 3] [--ms 600]
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
+import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { main, requireUnix, StepFailed } from "../scripts/lib/run.mjs";
 import { writeTable } from "./table.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -21,34 +24,39 @@ const parts = [`${root}docs/reference/performance.md`, results].flatMap((page) =
     ([marker, name, own]) => ({ page, marker, name, own: own.split(" ").filter(Boolean) }),
   ),
 );
-const unknown = names.filter((wanted) => !parts.some(({ name }) => name === wanted));
-if (unknown.length > 0) {
-  console.error(
-    `There is no table named ${unknown.join(", ")}. Choose from ${parts.map(({ name }) => name).join(", ")}.`,
-  );
-  process.exit(1);
-}
 
-const started = Date.now();
-for (const { page, marker, name, own } of parts) {
-  // The comparison with HTTP needs libraries that are not in the repository, so it runs only if it is named.
-  if (names.length > 0 ? !names.includes(name) : name === "http") continue;
-  console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
-  const table = run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
-  if (table !== undefined) writeTable(page, marker, table);
-  else {
-    console.error(`The benchmark ${name} failed, so its table was not updated.`);
-    process.exitCode = 1;
+await main(async () => {
+  requireUnix("npm run bench");
+  const unknown = names.filter((wanted) => !parts.some(({ name }) => name === wanted));
+  if (unknown.length > 0)
+    throw new StepFailed(
+      `There is no table named ${unknown.join(", ")}. Choose from ${parts.map(({ name }) => name).join(", ")}.`,
+    );
+
+  let status = 0;
+  const started = Date.now();
+  for (const { page, marker, name, own } of parts) {
+    // The comparison with HTTP needs libraries that are not in the repository, so it runs only if it is named.
+    if (names.length > 0 ? !names.includes(name) : name === "http") continue;
+    console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
+    const table = await run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
+    if (table !== undefined) writeTable(page, marker, table);
+    else {
+      console.error(`The benchmark ${name} failed, so its table was not updated.`);
+      status = 1;
+    }
   }
-}
-const otp = run("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().");
-const cores = `${cpus().length} cores (${cpus()[0].model.trim()})`;
-writeTable(results, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
-console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
+  const otp = await run("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().");
+  const cores = `${cpus().length} cores (${cpus()[0].model.trim()})`;
+  writeTable(results, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
+  console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
+  return status;
+});
 
 /** Runs a program and returns its output, or undefined if it fails. */
-function run(command, ...args) {
-  const options = { cwd: root, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 1_200_000 };
-  const { status, stdout } = spawnSync(command, args, options);
+async function run(command, ...args) {
+  const child = spawn(command, args, { cwd: root, stdio: ["ignore", "pipe", "inherit"], timeout: 1_200_000 });
+  const ended = once(child, "close").catch(() => []);
+  const [stdout, [status]] = await Promise.all([text(child.stdout), ended]);
   return status === 0 ? stdout.trim() : undefined;
 }

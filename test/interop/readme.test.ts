@@ -44,15 +44,11 @@ async function wait(condition: () => boolean, what: string): Promise<void> {
   });
 }
 
-/**
- * Runs one command. One that ends with `&` keeps running, and `sleep` waits until it has printed the text of
- * the comment.
- */
+/** Runs a command. One that ends with `&` keeps running, and `sleep` waits until it prints "ready". */
 async function run(line: string, expected: string): Promise<void> {
-  const [, text = "", ends, comment = ""] = /^([\s\S]*?)( &)?(?: +# (.*))?$/.exec(line)!;
+  const [, text = "", ends] = /^([\s\S]*?)( &)?$/.exec(line)!;
   if (text.startsWith("sleep ")) {
-    const awaited = /^until it prints "(.*?)"/.exec(comment)![1]!;
-    await wait(() => background!.output.includes(awaited), `it prints ${awaited}`);
+    await wait(() => background!.output.includes("ready"), "it prints ready");
     return;
   }
   const shell = text.replace(/^isthmus\b/, `${process.execPath} ${command}`);
