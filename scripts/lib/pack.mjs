@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest } from "./manifest.mjs";
 import { packageFolders } from "./root.mjs";
@@ -17,8 +17,10 @@ export async function packAll(folder) {
 export const tarballName = (name) => `${name.replace(/^@/, "").replace("/", "-")}.tgz`;
 
 async function pack(folder, { alone }) {
-  mkdirSync(folder, { recursive: true });
-  const work = mkdtempSync(join(folder, "unpacked-"));
+  // The bundles mention this folder's name, so a random one would make every build different.
+  const work = join(folder, "unpacked");
+  rmSync(work, { recursive: true, force: true });
+  mkdirSync(work, { recursive: true });
   try {
     const packed = [];
     for (const source of packageFolders()) {
