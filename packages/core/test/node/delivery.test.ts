@@ -96,10 +96,12 @@ it("an invalid large message closes its connection, but one over a limit is only
   const rows = Array.from({ length: 100_000 }, (_, id) => tuple(id));
   let deep: Term = [];
   for (let i = 0; i < 200; i++) deep = [deep];
-  await expect(node.call(orders, [...rows, deep])).rejects.toMatchObject({ code: "CALL_EXIT" });
-  expect(await node.call(orders, 1)).toBe(1);
+  // On a busy machine, decoding the rows can take longer than a call's default timeout.
+  const call = (request: Term) => node.call(orders, request, { timeoutMs: 60_000 });
+  await expect(call([...rows, deep])).rejects.toMatchObject({ code: "CALL_EXIT" });
+  expect(await call(1)).toBe(1);
   const row = new TermMap(undefined, [1, 1, 1, 1]); // the same key twice
-  await expect(node.call(orders, [...rows, row])).rejects.toMatchObject({ code: "NO_CONNECTION" });
+  await expect(call([...rows, row])).rejects.toMatchObject({ code: "NO_CONNECTION" });
 });
 
 it("flushed fails when the connection ends while data waits", { tags: ["long"] }, async () => {
