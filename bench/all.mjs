@@ -36,7 +36,7 @@ await main(async () => {
   let status = 0;
   const started = Date.now();
   for (const { page, marker, name, own } of parts) {
-    // The comparison with HTTP needs libraries that are not in the repository, so it runs only if it is named.
+    // The comparison with HTTP needs libraries that are not in the repository, so it runs only if named.
     if (names.length > 0 ? !names.includes(name) : name === "http") continue;
     console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
     const table = await run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);

@@ -18,7 +18,8 @@ for (const options of [
     self: "me@127.0.0.1",
     timeoutMs: 60_000,
   });
-  process.stdout.write(`${await found.then(([first]) => first.node, ({ message }) => message)}\n`);
+  const result = await found.then(([first]) => first.node).catch(({ message }) => message);
+  process.stdout.write(`${result}\n`);
 }
 
 const pid = Number(readFileSync("pid", "utf8"));
