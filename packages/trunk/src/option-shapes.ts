@@ -5,6 +5,7 @@ import type { TrunkLimits } from "./limits.ts";
 const CERTIFICATES = { ca: "any", cert: "any", key: "any", passphrase: "any" } as const;
 const COMMON = { logger: "instance", clock: "instance" } as const;
 
+/** Describes the delays between attempts to connect. */
 export const BACKOFF_SHAPE: ObjectShape = { keys: { firstMs: "number", maxMs: "number" }, open: true };
 
 export const CREDENTIALS_SHAPE: ObjectShape = {
@@ -12,6 +13,7 @@ export const CREDENTIALS_SHAPE: ObjectShape = {
   restricting: ["secret", "certificate"],
 };
 
+/** Describes the limits of a link. */
 export const LIMITS_SHAPE: ObjectShape = {
   keys: {
     windowBytes: "number",
@@ -75,6 +77,7 @@ export const ACCEPTOR_SHAPE: ObjectShape = {
   open: true,
 };
 
+/** Describes the options of a trunk's listener. */
 export const LISTENER_SHAPE: ObjectShape = {
   keys: {
     acceptor: "instance",
@@ -106,6 +109,7 @@ export const WEB_SOCKET_SHAPE: ObjectShape = {
   restricting: ["tls", "proxyCa"],
 };
 
+/** Describes the options of a trunk over NATS. */
 export const NATS_SHAPE: ObjectShape = {
   keys: {
     ...COMMON,

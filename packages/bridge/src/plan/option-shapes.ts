@@ -1,5 +1,5 @@
-// Describes a bridge's options for `readShape`. The configuration file has other spellings and short forms, which programs
-// copy from the manual. `satisfies` makes the compiler demand a line here for each new option.
+// Describes a bridge's options for `readShape`. The configuration file has other spellings and short forms,
+// which programs copy from the manual. `satisfies` makes the compiler demand a line here for each new option.
 
 import { ADDRESS_SHAPE, NODE_TLS_SHAPE } from "@isthmus/core/internal";
 import type { DialOptions } from "@isthmus/trunk";

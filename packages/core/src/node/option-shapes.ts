@@ -1,4 +1,5 @@
-// Describes a node's options for `readShape`. `satisfies` makes the compiler demand a line for each new option.
+// Describes a node's options for `readShape`. `satisfies` makes the compiler demand a line for each new
+// option.
 import { TLS_SIDE_SHAPE } from "@isthmus/dist-handshake/internal";
 import { type ObjectShape, OPT_IN, type OptionShape } from "@isthmus/wire/internal";
 import type { ProcessTableOptions } from "../calls/process-table.ts";

@@ -41,7 +41,9 @@ async function group(options: AuthenticatedGossipOptions = {}) {
   const run = runStrategy(authenticatedGossip({ ...peer.options, secret: SECRET, ...options }), { clock });
   await expect.poll(() => peer.received.length).toBe(1);
 
-  /** Packets within one host keep their order, so all of them have been read when the last one is reported. */
+  /**
+   * Packets within one host keep their order, so all of them have been read when the last one is reported.
+   */
   const send = async (packets: Buffer[], last: string): Promise<void> => {
     for (const packet of [...packets, heartbeat(last)]) await peer.send(packet);
     await expect.poll(run.nodes).toContain(last);
