@@ -114,6 +114,30 @@ it("names the server whose caller stopped waiting, and its node", async () => {
   await page.context().close();
 });
 
+it("has a row for each of sixty nodes, with the unusual one first and the rest folded", async () => {
+  const { clusters } = live;
+  for (let i = 4; i <= 60; i++) await clusters.start(`stock${i}@stock`);
+  clusters.bridge.router("stock").dials = () => true;
+  for (let losses = 0; losses < 2; losses++) {
+    await clusters.node("stock57").close();
+    await clusters.start("stock57@stock");
+  }
+
+  for (const viewport of [LAPTOP, PHONE]) {
+    const { page, complaints } = await open({ viewport });
+    const card = page.locator("#clusters article", { hasText: "stock57@stock" });
+    const rows = card.locator("tbody tr:visible");
+    await expect.poll(() => rows.first().textContent()).toMatch(/^stock57@stock.*2 times, last .*\(closed\)/);
+
+    await card.getByText(/\d+ more nodes/).click();
+    expect(await rows.count()).toBe(60);
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(viewport.width);
+    expect(await violations(page)).toEqual([]);
+    expect(complaints).toEqual([]);
+    await page.context().close();
+  }
+});
+
 it("asks once a minute in a hidden tab, whose title says when the bridge does not answer", async () => {
   const page = await browser.newPage();
   await page.clock.install();

@@ -115,6 +115,7 @@ export function lossesText({ lostLastHour, losses }) {
   const [latest] = losses;
   if (latest === undefined) return undefined;
   const reasons = new Set(losses.map(({ reason }) => REASONS[reason] ?? reason));
-  const when = `${lostLastHour > 1 ? "last " : ""}${ago(latest.secondsAgo)}`;
+  const { secondsAgo } = latest;
+  const when = `${lostLastHour > 1 ? "last " : ""}${secondsAgo < 60 ? `${secondsAgo} s ago` : ago(secondsAgo)}`;
   return `${times(lostLastHour)}, ${when} (${[...reasons].join("; ")})`;
 }

@@ -129,7 +129,9 @@ describe("a bad connection", () => {
     for (let i = 2; i <= 8; i++) await scene.clusters.start(`shop${i}@shop`);
     scene.edit = withFacts("shop", { isDiscovered: true, slowSeconds: 20, roundTripMs: 4000 });
     await scene.during(6);
-    expect(scene.overview().problems.filter(isSerious)).toMatchObject([{ title: /and 5 more is slow/ }]);
+    expect(scene.overview().problems.filter(isSerious)).toMatchObject([
+      { title: expect.stringMatching(/and 5 more is slow/) },
+    ]);
   });
 
   it("is a pool from which three bridges have vanished in five minutes without announcing a stop", async () => {
