@@ -33,8 +33,9 @@ export class Company {
     this.cause("idle");
     const files = [SOURCE, ...filesIn("lib", ".ex")];
     execFileSync("erlc", ["-o", this.#commands.folder, ...filesIn("src", ".erl")]);
-    // The source prints its routes while it is compiled.
-    const routes = execFileSync("elixirc", ["-o", this.#commands.folder, ...files], { stdio: "pipe" });
+    // The source prints its routes while it is compiled. A slow compiler adds lines of its own.
+    const output = execFileSync("elixirc", ["-o", this.#commands.folder, ...files], { stdio: "pipe" });
+    const routes = String(output).replace(/^Compiling .*\n/gm, "");
 
     let text = `boundary: strict\npool: {}\nadmin: { listen: { port: 0 } }\nroutes:\n${routes}${GROUPS}clusters:\n`;
     for (const [id, length] of Object.entries(CLUSTERS)) {
