@@ -124,6 +124,9 @@ it("an hour with rolling deployments of both applications and the bridges fires 
 
 it("when the calling cluster stops, no alert blames the serving one", async () => {
   const pool = BRIDGES.map(() => []);
+  // Only a calling cluster that is usually connected pages.
+  await record(pool, 1);
+  for (const scrapes of pool) scrapes.push(...Array(19).fill(scrapes[0]));
   await Promise.all(["shop1", "shop2"].map(stopNode));
   await record(pool, 16);
   expect(firedAlerts(pool)).toEqual(["IsthmusClusterAway", "IsthmusNodeMissing"]);
