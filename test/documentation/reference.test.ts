@@ -5,11 +5,12 @@ import { explainTopic } from "../../packages/isthmus/src/cli/commands/explain.ts
 import { wholeSchema } from "../../packages/isthmus/src/config/schema.ts";
 import { wholeSchema as formSchema } from "../../packages/isthmus/src/form/config.ts";
 import { errorFacts } from "../../packages/isthmus/src/reference/errors.ts";
-import { type KeyFact, keyFacts } from "../../packages/isthmus/src/reference/keys.ts";
+import { ACCEPT_FACT, type KeyFact, keyFacts } from "../../packages/isthmus/src/reference/keys.ts";
 import { LOG_MESSAGES } from "../../packages/isthmus/src/reference/log-messages.ts";
 import { strategiesPage } from "../../packages/isthmus/src/reference/strategies.ts";
 import { RUNNING } from "../../packages/isthmus/test/admin/sample.ts";
 import { loggedBy } from "./log-messages.ts";
+import { alertsPage, commandsPage, warningsPage } from "./reference-lists.ts";
 
 const list = (entries: readonly string[]): string => entries.map((entry) => `- ${entry}\n`).join("");
 const named = (names: Iterable<string>): string => Array.from(names, (name) => `\`${name}\``).join(", ");
@@ -113,7 +114,7 @@ async function metrics(): Promise<string> {
   const sample = new Metrics();
   const groups = RUNNING.bridge!.groups.map((one) => ({ ...one, broadcasts: { filtered: 1, dropped: 1 } }));
   const bridge = { ...RUNNING.bridge, groups, tracing: { exported: 1, lost: { refused: 1 } } };
-  const text = await sample.collect({ ...RUNNING, bridge } as never, { ready: true } as never);
+  const text = await sample.collect({ ...RUNNING, bridge } as never, { ready: true, reasons: [] } as never);
   sample.close();
   // types and labels are read from this text, so a metric that the sample lacks would be missing on the page
   expect(Object.keys(METRICS).filter((name) => !text.includes(`# HELP ${name} `))).toEqual([]);
@@ -181,6 +182,10 @@ a name of your choice. [Strategy options](strategies.md) have their own page. Th
 - The file must be UTF-8. It can have up to 8 MiB, 3 million YAML tokens (about 100,000 routes), 100 levels of nesting, and a million values after aliases are expanded. A certificate or secret file can have up to 1 MiB.
 
 ${chapters(wholeSchema, "##")}
+## ${ACCEPT_FACT.path}
+
+Any entry of either file can have this key. ${ACCEPT_FACT.description} [Warnings](warnings.md) lists the names.
+
 ## isthmus form
 
 ${chapters(formSchema, "###")}`;
@@ -193,6 +198,9 @@ describe("the reference is current; npm run docs writes", () => {
     ["metrics.md", metrics],
     ["configuration.md", configuration],
     ["strategies.md", strategiesPage],
+    ["commands.md", commandsPage],
+    ["alerts.md", alertsPage],
+    ["warnings.md", warningsPage],
   ])("%s", async (name, text) => {
     await expect(await text()).toMatchFileSnapshot(`../../docs/reference/${name}`);
   });
@@ -227,6 +235,16 @@ it("isthmus explain has the options of strategies", () => {
   try {
     explainTopic(["strategy.dns-poll"]);
     expect(String(printed.mock.lastCall)).toMatch(/^strategy\.dns-poll\.query\n {2}Required\./m);
+  } finally {
+    printed.mockRestore();
+  }
+});
+
+it.each(["accept_warnings", "routes[0].accept_warnings"])("isthmus explain knows %s", (topic) => {
+  const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
+  try {
+    expect(explainTopic([topic])).toBe(0);
+    expect(String(printed.mock.lastCall)).toMatch(/^accept_warnings\n {2}The names of the warnings/);
   } finally {
     printed.mockRestore();
   }

@@ -1,4 +1,5 @@
 import type * as v from "valibot";
+import { ACCEPT_HELP, ACCEPT_KEY } from "../config/accepted-warnings.ts";
 import { secretFile } from "../config/schema-types.ts";
 import type { Shape } from "../config/shapes.ts";
 
@@ -9,6 +10,9 @@ export interface KeyFact {
   /** Says whether the key is required, what it means, and what its default is. */
   readonly description: string;
 }
+
+/** Any map may have this key, so no schema lists it. */
+export const ACCEPT_FACT: KeyFact = { path: ACCEPT_KEY, description: ACCEPT_HELP };
 
 /**
  * Lists all keys of a schema, parents first. To avoid repetition, two kinds of keys are left out: the `file`

@@ -3,7 +3,7 @@ import { METRICS } from "../../admin/metrics.ts";
 import { wholeSchema } from "../../config/schema.ts";
 import { wholeSchema as formSchema } from "../../form/config.ts";
 import { errorFacts } from "../../reference/errors.ts";
-import { type KeyFact, keyFacts } from "../../reference/keys.ts";
+import { ACCEPT_FACT, type KeyFact, keyFacts } from "../../reference/keys.ts";
 import { LOG_MESSAGES } from "../../reference/log-messages.ts";
 import { REASONS } from "../../reference/reasons.ts";
 import { STRATEGY_FACTS, strategyKeys } from "../../reference/strategies.ts";
@@ -36,6 +36,7 @@ function namedTopics(): ReadonlyMap<string, string> {
  */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
+  if (wanted.split(".").at(-1) === ACCEPT_FACT.path) return [ACCEPT_FACT];
   const keys = [...keyFacts(wholeSchema), ...keyFacts(formSchema), ...strategyKeys()];
   const known = keys.filter(({ path }, i) => keys.findIndex((one) => one.path === path) === i);
   const place = known.find(({ path }) =>
@@ -81,7 +82,7 @@ export function explainTopic(words: readonly string[]): number {
     return EXIT.OK;
   }
   const names = keyFacts(wholeSchema).map(({ path }) => path.split(".").at(-1)!);
-  const guess = nearest(topic, [...named.keys(), ...names]);
+  const guess = nearest(topic, [...named.keys(), ...names, ACCEPT_FACT.path]);
   console.error(
     `isthmus: There is no explanation for ${topic}. ${guess === undefined ? "Give an error code, a configuration key, a strategy, or a log message." : `Did you mean ${guess}?`}`,
   );

@@ -1,0 +1,114 @@
+// Generates the reference's lists of commands, alerts and warnings.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { vi } from "vitest";
+import { parse } from "yaml";
+import { main } from "../../packages/isthmus/src/cli/main.ts";
+import { WARNINGS } from "../../packages/isthmus/src/reference/warnings.ts";
+import { root } from "../support/pages.ts";
+
+interface AlertRule {
+  /** A recording rule has no name of this kind. */
+  readonly alert?: string;
+  readonly for?: string;
+  readonly labels: { readonly severity: string };
+  readonly annotations: { readonly summary: string; readonly description: string };
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
+  return [head, head.map(() => "---"), ...rows].map(line).join("");
+}
+
+async function helpText(): Promise<string> {
+  const written = vi.spyOn(process.stdout, "write").mockImplementation(() => true);
+  try {
+    await main(["--help"]);
+    return written.mock.calls.map(([text]) => String(text)).join("");
+  } finally {
+    written.mockRestore();
+  }
+}
+
+/** The terms and descriptions under one heading of the help, which wraps them to the terminal's width. */
+function entriesOf(help: string, heading: string): [string, string][] {
+  const section = help.split(`\n${heading}:\n`)[1]!.split("\n\n")[0]!;
+  return section.split(/\n(?= {2}\S)/).map((entry) => {
+    const [term, ...description] = entry.trim().split(/\s{2,}/);
+    return [term!, description.join(" ")];
+  });
+}
+
+export async function commandsPage(): Promise<string> {
+  const help = await helpText();
+  const commands = entriesOf(help, "Commands")
+    .filter(([usage]) => !usage.startsWith("help"))
+    .map(([usage, description]) => [`\`isthmus ${usage.replace(" [options]", "")}\``, description]);
+  const variables = entriesOf(help, "Environment").map(([name, meaning]) => [`\`${name}\``, meaning]);
+  const statuses = entriesOf(help, "Exit status")[0]![0]
+    .split(", ")
+    .map((status) => status.split(/(?<=^\d+) /));
+  return `# Commands
+
+\`isthmus COMMAND --help\` lists a command's flags, and \`isthmus --help\` has examples.
+
+${table(["Command", "Use it to"], commands)}
+## Environment variables
+
+${table(["Variable", "Meaning"], variables)}
+## Exit statuses
+
+${table(["Status", "Meaning"], statuses)}`;
+}
+
+/** Replaces Prometheus's templates with placeholders such as `NODE`, and `N` for the alert's value. */
+function withPlaceholders(template: string): string {
+  const text = template
+    .replace(
+      /\{\{ with (\S+) \}\}(.*?)\{\{ else \}\}(.*?)\{\{ end \}\}/g,
+      (_, label: string, given: string, otherwise: string) =>
+        `${given.replaceAll("{{ . }}", () => `{{ ${label} }}`)}. Or: ${otherwise}`,
+    )
+    .replace(/\{\{ with .*?\{\{ end \}\}/g, "")
+    .replace(/\{\{ if .*?\{\{ else \}\}(.*?)\{\{ end \}\}/g, "$1")
+    .replace(/\{\{[^}]*\$labels\.(\w+) \}\}/g, (_, label: string) => `\`${label.toUpperCase()}\``)
+    .replace(/\{\{ \$value[^}]*\}\}/g, "`N`");
+  if (text.includes("{{")) throw new Error(`The list of alerts cannot show this template: ${template}`);
+  return text.trim();
+}
+
+export function alertsPage(): string {
+  const path = "packages/isthmus/monitoring/alerts.yaml";
+  const { groups } = parse(readFileSync(join(root, path), "utf8")) as { groups: { rules: AlertRule[] }[] };
+  const alerts = groups.flatMap(({ rules }) => rules).filter(({ alert }) => alert !== undefined);
+  const severities = Array.from(new Set(alerts.map(({ labels }) => labels.severity)), (severity) => {
+    const rows = alerts
+      .filter(({ labels }) => labels.severity === severity)
+      .toSorted((a, b) => (a.alert! < b.alert! ? -1 : 1))
+      .map(({ alert, for: after = "0m", annotations: { summary, description } }) => [
+        `\`${alert}\``,
+        after,
+        `${withPlaceholders(summary)}. ${withPlaceholders(description)}`,
+      ]);
+    return `## Severity \`${severity}\`\n\n${table(["Alert", "`for`", "What it says"], rows)}`;
+  });
+  return `# Alerts
+
+These are the rules of [alerts.yaml](../../${path}), which also has their expressions. [Operate](../path/operate.md#alerts) shows how to load them.
+A word in capitals stands for one of the alert's labels, and \`N\` for its value. \`for\` is how long the rule's expression must stay true.
+
+${severities.join("\n")}`;
+}
+
+export function warningsPage(): string {
+  const rows = Object.entries(WARNINGS).map(([name, meaning]) => [`\`${name}\``, meaning]);
+  return `# Warnings
+
+\`isthmus check\` warns about a file that loads, but probably does not do what you want. The bridge logs the same warnings, and they fail
+\`isthmus check --strict\`. Each warning says how to fix it, and ends with its name in parentheses.
+
+If you mean what the entry says, add that name to the entry, as in \`accept_warnings: otp_function\`.
+
+${table(["Name", "What it is about"], rows)}`;
+}
