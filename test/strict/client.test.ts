@@ -1,5 +1,7 @@
 // A Node.js program with a cookie of its own, behind the strict bridge of docs/nodejs/call-elixir.md.
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { atom, keyword, stringKeys, tuple } from "@isthmus/client";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { start } from "../support/bridge-command.ts";
 import { FILE, PAGE, WEB_COOKIE, Web } from "../support/web.ts";
@@ -44,6 +46,24 @@ it("the page's program calls, serves, broadcasts and subscribes, and only System
     await web.elixir("Isthmus.Worker.call(MyApp.Worker, {:double, 21}, json: true, timeout: 60_000)"),
   ).toBe(42);
   expect(bridge.output.match(/signal denied/g)).toHaveLength(1);
+});
+
+it("the page's Elixir side answers its program and its other examples", async () => {
+  const define = (source: string) =>
+    web.elixir(`${/^defmodule MyApp.Web do.*?^end/ms.exec(source)![0]}; :ok`);
+  await define(PAGE);
+  onTestFinished(async () => {
+    await define(readFileSync(new URL("../support/web.exs", import.meta.url), "utf8"));
+  });
+  await web.bridge();
+  const started = await program();
+  expect(started.output).toMatch(/^ADA\n\{ (id: 1, item: 'book'|item: 'book', id: 1) \}\n/);
+
+  await using shop = await connect();
+  expect(await shop.call("MyApp.Web", "search", [keyword({ limit: 10 })])).toEqual(["book", "pen"]);
+  expect(await shop.call("MyApp.Web", "order", [tuple(atom("order"), 42)])).toMatchObject({ id: 42 });
+  await shop.call("MyApp.Web", "order", [stringKeys({ item: "ink" })]);
+  await expect.poll(() => started.output).toContain("item: 'ink'");
 });
 
 it("a worker streams, and drains without failing a call", async () => {
