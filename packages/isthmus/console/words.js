@@ -1,6 +1,7 @@
 // Writes rates, names and other parts of /status for people. The console and the CLI share it.
 
-/** @import { BridgeStatus, ClusterStatus, GroupStatus, MirrorStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
+/** @import { BridgeStatus, ClusterStatus, GroupStatus } from "@isthmus/bridge" */
+/** @import { MirrorStatus, PoolStatus, TargetStatus } from "@isthmus/bridge" */
 /** @import { Exported, Overview, Problem } from "./overview.js" */
 
 /** Identifies an exported function or name. @param {Pick<TargetStatus, "from" | "to" | "name">} exported */
@@ -32,8 +33,8 @@ export function routeNodes(targets) {
 export const ownNodes = ({ connected }) => connected.filter(({ isBridge }) => !isBridge);
 
 /**
- * Whether a node takes a route's calls. A node that is not ready still gets the calls to a name if there is no
- * better node, but never calls to a function.
+ * Whether a node takes a route's calls. A node that is not ready still gets the calls to a name if there is
+ * no better node, but never calls to a function.
  * @type {(state: string, kind: TargetStatus["kind"] | undefined) => boolean}
  */
 export const takesCalls = (state, kind) =>

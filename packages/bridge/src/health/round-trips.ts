@@ -1,5 +1,5 @@
-// Times the barriers and questions that the bridge sends to a node anyway. They wait behind everything else on
-// the connection, so they take as long as an answer needs to reach its caller there.
+// Times the barriers and questions that the bridge sends to a node anyway. They wait behind everything else
+// on the connection, so they take as long as an answer needs to reach its caller there.
 
 import type { Clock } from "@isthmus/wire";
 

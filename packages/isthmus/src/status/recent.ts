@@ -53,8 +53,8 @@ export function endedProblems(reports: readonly Report[], current: readonly Prob
 }
 
 /**
- * The keys of the functions that work on some bridge, and most of whose calls have succeeded in the whole pool.
- * `IsthmusFunctionDown` has the same threshold.
+ * The keys of the functions that work on some bridge, and most of whose calls have succeeded in the whole
+ * pool. `IsthmusFunctionDown` has the same threshold.
  */
 export function workingInPool(reports: readonly Report[]): Set<string> {
   const running = reports.filter(({ bridge }) => bridge !== undefined);

@@ -9,7 +9,10 @@ import { changed, FUNCTIONS, type Scene, startScene, unreachable } from "./scene
 const AWAY = "billing9@h";
 const NOT_REGISTERED = { error: "NODE_NOT_REGISTERED", reason: "Start the node with --sname." };
 
-/** Makes the status say that discovery names a node which the bridge cannot reach, and which gets no broadcasts. */
+/**
+ * Makes the status say that discovery names a node which the bridge cannot reach, and which gets no
+ * broadcasts.
+ */
 function leftOut(failure: object, losses: readonly object[] = []) {
   const missing = changed("billing", () => ({
     topologies: [{ topology: "hosts", nodes: [{ node: AWAY, state: "waiting", ...failure }] }],
