@@ -5,7 +5,7 @@ import { connect } from "@isthmus/client";
 import { startNode } from "@isthmus/core";
 import { tlsClientOptions } from "@isthmus/dist-handshake";
 import { startEpmdServer, staticResolver } from "@isthmus/epmd-client";
-import { startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
+import { natsDialer, startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
 import { silentLogger } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
 import { STARTER } from "../../../test/support/guides.ts";
@@ -83,6 +83,30 @@ describe("the libraries count null and false as left out", () => {
       startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tls: { cert: "a", key: "b", ca } }),
     ).rejects.toThrow("tls.ca is empty");
   });
+});
+
+it.each(["", 0])("tls: %j does not turn encryption off", async (tls) => {
+  const starts = [
+    () => node({ tls }),
+    () => connect("a@127.0.0.1", { cookie: "c", tls }),
+    () => startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tls }),
+    async () => natsDialer({ servers: "127.0.0.1", site: "north", peer: "south", tls }),
+  ];
+  for (const start of starts) await expect(start()).rejects.toThrow("tls must be an object");
+});
+
+it.each([null, false])("%s does not remove a link's secret", (empty) => {
+  expect(() => acceptor().accept({ ...link, secret: empty, certificate: true })).toThrow("secret is empty");
+});
+
+it("a replaced cookie does not return when a node is configured again", async () => {
+  await using server = await node({ cookie: "old", listen: { host: "127.0.0.1" }, logger: silentLogger });
+  server.configure({ cookie: "new" });
+  server.configure({ limits: {} });
+
+  const resolver = staticResolver({ [server.name]: { port: server.port } });
+  await using peer = await node({ name: "b@127.0.0.1", cookie: "new", resolver });
+  await peer.connect(server.name);
 });
 
 it("a node calls allow as a method, and ignores later changes of its options", async () => {

@@ -11,6 +11,7 @@ export const BACKOFF_SHAPE: ObjectShape = { keys: { firstMs: "number", maxMs: "n
 export const CREDENTIALS_SHAPE: ObjectShape = {
   keys: { secret: "bytes", certificate: "flag" },
   restricting: ["secret", "certificate"],
+  neverEmpty: ["secret"],
 };
 
 /** Describes the limits of a link. */
@@ -53,7 +54,7 @@ export const DIAL_SHAPE: ObjectShape = {
     versions: { listOf: "instance" },
   },
   required: ["site", "peer", "open"],
-  neverEmpty: ["versions"],
+  neverEmpty: ["secret", "versions"],
 };
 
 export const ACCEPT_SHAPE: ObjectShape = {
@@ -85,7 +86,7 @@ export const LISTENER_SHAPE: ObjectShape = {
     port: "number",
     path: "string",
     // Without `ca`, no client needs a certificate.
-    tls: { keys: CERTIFICATES, required: ["cert"], restricting: ["ca"], neverEmpty: ["ca"] },
+    tls: { keys: CERTIFICATES, required: ["cert"], restricting: ["ca"], neverEmpty: ["ca"], encrypts: true },
     maxConnections: "number",
     logger: "instance",
   },
@@ -120,6 +121,7 @@ export const NATS_SHAPE: ObjectShape = {
     tls: {
       keys: { ...CERTIFICATES, handshakeFirst: "flag" },
       restricting: ["ca", "handshakeFirst"],
+      encrypts: true,
       // The other keys are passed on to the NATS client.
       open: true,
     },

@@ -37,6 +37,11 @@ export interface ObjectShape {
    * copy keeps them, and they are refused only if they resemble a restricting or required key.
    */
   readonly open?: true;
+  /**
+   * Whether the object turns encryption on. An empty string, as from a variable that was set by mistake, then
+   * does not leave it out.
+   */
+  readonly encrypts?: true;
 }
 
 export interface ShapeReport {
@@ -62,6 +67,8 @@ const PLAIN_SHAPES = {
   /** An object that has an identity, such as a clock, and is therefore not copied. */
   instance: { name: "an object", read: (value) => (Object(value) === value ? value : undefined) },
 } as const satisfies Record<string, { name: string; read(value: unknown): unknown }>;
+
+const MAX_NAMED_KEYS = 6;
 
 /** Programs use these keys for their own remarks. They resemble `nodes` and `rate` only by chance. */
 const REMARKS: readonly string[] = ["notes", "date"];
@@ -144,7 +151,7 @@ function isEmpty(value: unknown, shape: OptionShape): boolean {
   if ("orFalse" in shape) return value !== false && isEmpty(value, shape.orFalse);
   if ("oneOf" in shape) return shape.oneOf.includes(false) ? value !== false : value === false;
   // `topics: ""` may be meant to allow nothing, so it must not count as a missing list.
-  return value === false || !("listOf" in shape);
+  return value === false || !("listOf" in shape || "encrypts" in shape);
 }
 
 function readItem(item: unknown, shape: OptionShape, path: OptionPath, report: ShapeReport): unknown {
@@ -214,7 +221,7 @@ function reportUnknownKeys(
 }
 
 function withKeys({ keys, required = Object.keys(keys) }: ObjectShape): string {
-  return ` with ${required.join(", ")}`;
+  return required.length > MAX_NAMED_KEYS ? "" : ` with ${required.join(", ")}`;
 }
 
 function isBytes(value: unknown): boolean {

@@ -208,6 +208,7 @@ const SITE: ObjectShape = {
     replace: OPT_IN,
   } satisfies Keys<SiteOptions & Pick<DialOptions, "onPeer" | "replace">>,
   restricting: ["secret", "certificate", "limits"],
+  neverEmpty: ["secret"],
 };
 
 const TRUNK: ObjectShape = {

@@ -48,7 +48,7 @@ export function readChanges(current: AnyBridgeOptions, changes: object): ReadOpt
  */
 export function requireValid({ options, errors, warnings }: ReadOptions): AnyBridgeOptions {
   if (errors.length > 0) {
-    const texts = errors.map(({ path, message }) => `${pathText(path)} ${message}`);
+    const texts = errors.map(({ path, message }) => `${pathText(path) || "The argument"} ${message}`);
     throw bridgeError("BRIDGE_OPTIONS_INVALID", `The bridge's options are invalid: ${texts.join(" ")}`, {
       context: { problems: errors },
     });

@@ -10,6 +10,7 @@ import type { NodeOptions } from "./options.ts";
 export const NODE_TLS_SHAPE: ObjectShape = {
   keys: { dial: TLS_SIDE_SHAPE, accept: TLS_SIDE_SHAPE, checkNames: { oneOf: [true, false] } },
   restricting: ["dial", "accept", "checkNames"],
+  encrypts: true,
 };
 
 /** Describes the address of a listener or of an epmd. */

@@ -400,7 +400,7 @@ export class Outbound {
       return;
     }
     if (dropped > 0) this.#report(node, dropped, queueFull(node, this.#maxQueued));
-    // No application callbacks run here, so the list cannot grow during the loop.
+    // A getter in an exit reason may add to the list, and the loop then writes those signals too.
     for (const write of queue.writes) write(connection);
     this.#queues.delete(node);
   }
