@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.10.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, the
+# Pushing a tag such as v0.11.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, the
 # packages on npm, and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of
 # each package. docs/contributing/releasing.md explains how to set that up. After a failure, the job can be run again.
 # A run that is started by hand is a trial. It checks and builds everything, and publishes nothing.
