@@ -33,17 +33,21 @@ const hasIdentity = (path) =>
  * @param alone whether to include our other packages in the bundle instead of importing them
  */
 export function shareClasses({ alone }) {
-  const setup = ({ onLoad, onResolve }) => {
+  const setup = ({ onLoad, onResolve, resolve: resolveFile }) => {
     // Imports from outside a library get the shared copy. Imports within the library are left alone.
     const shared = (path, importer = "") => {
       const home = SHARED.find((one) => path.startsWith(one + sep));
       return home === undefined || path === ERRORS || importer.startsWith(home + sep)
-        ? { path }
+        ? undefined
         : { path: pathFrom(root, path), namespace: "shared", pluginData: home };
     };
-    onResolve({ filter: /^@isthmus\// }, ({ path, importer }) =>
-      alone ? shared(compiledFile(path), importer) : { path, external: true },
-    );
+    // Only esbuild's own resolver reads `sideEffects`. If a file were resolved both with and without it, the
+    // first would win, and a chunk's name would differ from one build to the next.
+    onResolve({ filter: /^@isthmus\// }, ({ path, importer, kind, resolveDir }) => {
+      if (!alone) return { path, external: true };
+      const file = compiledFile(path);
+      return shared(file, importer) ?? resolveFile(file, { kind, resolveDir });
+    });
     onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
       kind === "entry-point" && isAbsolute(path) ? shared(path) : undefined,
     );
