@@ -144,7 +144,7 @@ describeNetwork("the manual, with real releases", () => {
   it.concurrent("form: default releases that start it from env.sh", ({ expect }) =>
     onMachines(project, async ({ web1, web2 }) => {
       web1.file("form.yaml", fromManual(FORM, "# form.yaml"));
-      const script = `PATH="$RELEASE_ROOT/bin:$PATH"\n${web1.paths(fromManual(FORM, "/etc/isthmus/form.yaml &"))}`;
+      const script = `PATH="$RELEASE_ROOT/bin:$PATH"\n${web1.paths(fromManual(FORM, "isthmus form /etc/isthmus/form.yaml &"))}`;
       const [one, other] = await Promise.all([
         web1.install({}, { "env.sh": script }).start(),
         web2.install({}).start(),
