@@ -30,7 +30,7 @@ it("the rendering guide leads from mix new to a passing test and a release from 
     mix new shop --sup && cd shop
     sed -i '/dep_from_git/r ../dependency' mix.exs
     sed -i '/children = \\[/r ../child' lib/shop/application.ex
-    ${installStep("mkdir -p vendor && cp -R")}
+    ${installStep("rm -rf vendor/isthmus_beam")}
     ${block("mkdir -p assets")}
     cd assets
     ${installStep("mkdir -p vendor && cp ~")}`);
