@@ -23,7 +23,7 @@ const ATOMS =
   );
 
 const ORDER_ATOMS =
-  "__meta__ schema source state loaded prefix context status open email customer_id customer __owner__ __field__ __cardinality__ one inserted_at updated_at".split(
+  "__meta__ schema source state loaded prefix context status open email customer_id customer __owner__ __field__ __cardinality__ one inserted_at updated_at Shop.Order".split(
     " ",
   );
 const STRUCTS = ["Shop.Order", "Ecto.Schema.Metadata", "Ecto.Association.NotLoaded"];

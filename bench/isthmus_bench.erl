@@ -152,7 +152,7 @@ measure(Kind, [Name], Us, [Callers | Size]) when Kind =:= "call"; Kind =:= "func
     Call = case Kind of
         "call" -> fun() -> gen_server:call({bench, Node}, Term, infinity) end;
         "function" -> fun() -> erpc:call(Node, ?MODULE, echo, [Term]) end;
-        "orders" -> fun() -> erpc:call(Node, ?MODULE, count, [Term]) end
+        "orders" -> fun() -> true = erpc:call(Node, ?MODULE, count, [Term]) =:= hd(Size), Term end
     end,
     Caller = fun() -> exit({done, calls(Call, Term, Start, Start + Us, [])}) end,
     Refs = [element(2, spawn_monitor(Caller)) || _ <- lists:seq(1, Callers)],
