@@ -116,7 +116,8 @@ it("the recipe's process outlives a node, and can start its helper there again",
   beam = await start();
   tool.signal("SIGUSR2");
   expect((await tool.exited).code, tool.output).toBe(0);
-  expect(tool.output).toMatch(/waiting\nscheduler 1/);
+  // The BEAM lists its schedulers in no particular order.
+  expect(tool.output).toMatch(/waiting\n(scheduler \d+ \S+\n)+$/);
 });
 
 it.each([
