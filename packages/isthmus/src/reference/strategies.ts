@@ -35,6 +35,7 @@ export interface OptionFact {
 }
 
 const quoted = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(", ");
+const LIST = new Intl.ListFormat("en-GB");
 
 function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFact {
   const shape = schema as unknown as Shape;
@@ -95,55 +96,38 @@ export function strategyKeys(): readonly KeyFact[] {
   ]);
 }
 
-const sentences = ({ description }: OptionFact): string[] => description.split(/(?<=\.) (?=[A-Z`])/);
-const isDefault = (sentence: string): boolean => /^(Required\.|Default: )/.test(sentence);
-const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
-
-/**
- * Checks whether `option` means the same as `earlier`, an option of another strategy.
- * @returns the sentences that the description of `option` adds to the description of `earlier`, or undefined
- * if the options differ in name or meaning
- */
-function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
-  const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];
-  const meaning = there.filter((one) => !isDefault(one));
-  if (
-    option.name !== earlier.name ||
-    !(meaning.length > 0 ? meaning : there).every((one) => own.includes(one))
-  )
-    return undefined;
-  const more = own.filter((one) => !there.includes(one));
-  return there.some(isDefault) && !own.some(isDefault) ? ["Default: none.", ...more] : more;
-}
-
 /** Generates the reference page. An option that several strategies share is described only once. */
 export function strategiesPage(): string {
-  const described: { strategy: string; option: OptionFact }[] = [];
+  /** For each entry that the page already has, the strategy under which it stands. */
+  const described = new Map<string, string>();
   const chapters = STRATEGY_FACTS.map(({ name, modules, options }) => {
-    let own = "";
+    const own: string[] = [];
     const shared = new Map<string, string[]>();
     for (const option of options) {
-      const first = described.find((earlier) => beyond(option, earlier.option) !== undefined);
+      const entry = `- \`${option.name}\`: ${option.description}`;
+      const first = described.get(entry);
       if (first === undefined) {
-        own += `- \`${option.name}\`: ${option.description}\n`;
-        described.push({ strategy: name, option });
-        continue;
-      }
-      const more = beyond(option, first.option)?.join(" ");
-      const entry = `\`${option.name}\`${more && ` (${more})`}`;
-      shared.set(first.strategy, [...(shared.get(first.strategy) ?? []), entry]);
+        own.push(entry);
+        described.set(entry, name);
+      } else shared.set(first, [...(shared.get(first) ?? []), option.name]);
     }
-    for (const [strategy, entries] of shared)
-      own += `- As [${strategy}](#${strategy}): ${entries.join(", ")}\n`;
-    return [`## ${name}\n`, modules.length > 0 && `Also ${quoted(modules)}.\n`, own]
-      .filter(Boolean)
-      .join("\n");
+    const paragraphs = [
+      `## ${name}`,
+      modules.length > 0 && `Also ${quoted(modules)}.`,
+      own.join("\n"),
+      ...Array.from(
+        shared,
+        ([strategy, names]) =>
+          `It shares ${LIST.format(names.map((one) => `\`${one}\``))} with [${strategy}](#${strategy}).`,
+      ),
+    ];
+    return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
   });
   return `# Options of the strategies
 
 These options go under a topology's \`config\` key. In JavaScript, the option names are in camelCase. An unknown option is an error. [Discovery](../guides/discovery.md) has examples.
 
-An entry that starts with "As" lists options that have the same meaning and default as in another strategy. Any differences, including alternative names, are in parentheses.
+An option that two strategies share has the same meaning, default and alternative names in both, so it is described only under the first.
 
 ${chapters.join("\n")}`;
 }
