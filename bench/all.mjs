@@ -6,19 +6,21 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { cpus } from "node:os";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { main, requireUnix, StepFailed } from "../scripts/lib/run.mjs";
 import { writeTable } from "./table.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const results = `${root}bench/results.md`;
+/** The benchmarks whose bridge does not run on this Node.js. */
+const RUNTIMES = { capacity: "the standalone binary" };
+/** These need a newer Elixir than Debian's, and `http` also needs libraries that are not in the repository. */
+const ONLY_IF_NAMED = ["http", "workers"];
 const given = process.argv.slice(2);
 const at = given.findIndex((one) => one.startsWith("--"));
 const [names, options] = at < 0 ? [given, []] : [given.slice(0, at), given.slice(at)];
 
-const parts = [`${root}docs/reference/performance.md`, results].flatMap((page) =>
+const parts = [`${root}docs/reference/performance.md`, `${root}bench/results.md`].flatMap((page) =>
   Array.from(
     readFileSync(page, "utf8").matchAll(/<!-- node bench\/(\w+)\.mjs(.*?) -->/g),
     ([marker, name, own]) => ({ page, marker, name, own: own.split(" ").filter(Boolean) }),
@@ -36,19 +38,15 @@ await main(async () => {
   let status = 0;
   const started = Date.now();
   for (const { page, marker, name, own } of parts) {
-    // The comparison with HTTP needs libraries that are not in the repository, so it runs only if named.
-    if (names.length > 0 ? !names.includes(name) : name === "http") continue;
+    if (names.length > 0 ? !names.includes(name) : ONLY_IF_NAMED.includes(name)) continue;
     console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
     const table = await run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
-    if (table !== undefined) writeTable(page, marker, table);
+    if (table !== undefined) writeTable(page, marker, table, RUNTIMES[name]);
     else {
       console.error(`The benchmark ${name} failed, so its table was not updated.`);
       status = 1;
     }
   }
-  const otp = await run("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().");
-  const cores = `${cpus().length} cores (${cpus()[0].model.trim()})`;
-  writeTable(results, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
   console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
   return status;
 });

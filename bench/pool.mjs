@@ -4,11 +4,10 @@
 //
 //   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--from CHECKOUT] [--write]
 //
-// --write replaces the measured rows in bench/results.md.
+// --write replaces the tables in bench/results.md. A table shows one version, so this needs all rows.
 // --from names a built checkout of an earlier release. The bridges run its code until they are restarted.
 // --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone
 // hides races.
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { cpuOf, HOST } from "./measure.mjs";
@@ -349,6 +348,10 @@ if (unknown !== undefined) {
   console.error(`There is no row ${unknown}. Choose from ${Object.keys(ROWS).join(", ")}.`);
   process.exit(1);
 }
+if (values.write && values.only !== undefined) {
+  console.error("--write needs all rows, so leave out --only.");
+  process.exit(1);
+}
 const lines = [];
 for (const id of ids) {
   const [title, measure, options] = ROWS[id];
@@ -364,18 +367,9 @@ for (const id of ids) {
 console.log(`${table(["event", "result"], lines)}\n\nThe round-trip time was ${rttMs} ms; ${disturbance()}`);
 if (values.write) {
   const page = new URL("results.md", import.meta.url);
-  const rows = readFileSync(page, "utf8").matchAll(/^\| (.*?) +\| (.*?) +\|$/gm);
-  const results = new Map([...Array.from(rows, (row) => row.slice(1)), ...lines]);
   for (const kind of ["pool", "lease"]) {
-    const titles = Object.values(ROWS).map(([title]) => title);
-    const shown = titles.filter(
-      (title) => results.has(title) && title.startsWith("lease") === (kind === "lease"),
-    );
-    const text = table(
-      ["event", "result"],
-      shown.map((title) => [title, results.get(title)]),
-    );
-    writeTable(page, `<!-- bench/pool.mjs: ${kind} -->`, text);
+    const rows = lines.filter(([title]) => title.startsWith("lease") === (kind === "lease"));
+    writeTable(page, `<!-- bench/pool.mjs: ${kind} -->`, table(["event", "result"], rows));
   }
 }
 process.exit();

@@ -4,6 +4,8 @@
 // own.
 //
 //   node bench/service.mjs [--checkout DIR]... [--only stuck,slow]
+//
+// Without these options, it also replaces the table in bench/results.md.
 import { setTimeout as sleep } from "node:timers/promises";
 import { need, options } from "./measure.mjs";
 import { until } from "./pool-scene.mjs";
@@ -18,7 +20,7 @@ import {
   startNodes,
 } from "./service/rig.mjs";
 import { SCENES } from "./service/scenes.mjs";
-import { method, table } from "./table.mjs";
+import { method, table, writeTable } from "./table.mjs";
 
 need("haproxy");
 
@@ -43,9 +45,10 @@ for (const [id, scene] of Object.entries(SCENES)) {
     console.error(rows.at(-1).join(" | "));
   }
 }
-console.log(
-  `${table(["", ...(options.checkout ?? ["Isthmus"]), "HAProxy", "random `:erpc`"], rows)}\n\n${method(1)}`,
-);
+const text = `${table(["", ...(options.checkout ?? ["Isthmus"]), "HAProxy", "random `:erpc`"], rows)}\n\n${method(1)}`;
+console.log(text);
+if (options.checkout === undefined && options.only === undefined)
+  writeTable(new URL("results.md", import.meta.url), "<!-- bench/service.mjs -->", text);
 process.exit();
 
 function isthmus(checkout, { functions, isList }) {

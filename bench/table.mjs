@@ -1,6 +1,8 @@
 // Formats results as Markdown tables, and reports how much CPU time other programs used during the
 // measurement.
+import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpus } from "node:os";
 
 /** Formats values as "median (lowest–highest)", or as a dash if they were not measured. */
 export function spread(values) {
@@ -26,14 +28,27 @@ export function table(head, rows) {
 }
 
 /**
- * Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. The line from
- * {@link method} is printed instead of written, because it is meant for whoever runs the benchmark.
+ * Replaces the text between the HTML comment `marker` and the next `<!-- end -->`, and adds the version and
+ * the machine below it. The line from {@link method} is printed instead of written, because it is meant for
+ * whoever runs the benchmark.
+ * @param {string | URL} page @param {string} marker @param {string} output
+ * @param {string} [runtime] what the bridge ran on, if that was not this Node.js
  */
-export function writeTable(page, marker, output) {
+export function writeTable(page, marker, output, runtime = `Node.js ${process.versions.node}`) {
   const [text, remark] = output.split(/\n\n(?=Measured )/);
   if (remark !== undefined) console.error(remark);
   const [before, after] = readFileSync(page, "utf8").split(marker);
-  writeFileSync(page, `${before}${marker}\n\n${text}\n\n${after.slice(after.indexOf("<!-- end -->"))}`);
+  const rest = after.slice(after.indexOf("<!-- end -->"));
+  writeFileSync(page, `${before}${marker}\n\n${text}\n\n${origin(runtime)}\n\n${rest}`);
+}
+
+/** @param {string} runtime @returns {string} the sentence that says what was measured, and where */
+function origin(runtime) {
+  const { version } = JSON.parse(readFileSync(new URL("../packages/isthmus/package.json", import.meta.url)));
+  const code = "io:put_chars(erlang:system_info(otp_release)), halt().";
+  const otp = execFileSync("erl", ["-noshell", "-eval", code], { encoding: "utf8" });
+  const machine = `${cpus().length} cores (${cpus()[0].model.trim()})`;
+  return `This table shows Isthmus ${version} on ${machine}, with ${runtime} and Erlang/OTP ${otp}.`;
 }
 
 const before = usage();

@@ -1,5 +1,5 @@
-// Writes the table of docs/reference/guarantees.md: a service gets 100 calls a second through a bridge while
-// something fails. Build first.
+// Writes a table of bench/results.md: a service gets 100 calls a second through a bridge while something
+// fails. Build first.
 // Needs Linux with erl, mix, epmd, ip, nft and unshare. Everything runs in namespaces of its own.
 //
 //   node bench/what-happens-when.mjs [--rounds 3] [--only "rolling deploy"]
@@ -30,7 +30,7 @@ const { values } = parseArgs({
   options: { rounds: { type: "string", default: "3" }, only: { type: "string", default: "" } },
 });
 const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
-const PAGE = fileURLToPath(new URL("../docs/reference/guarantees.md", import.meta.url));
+const PAGE = fileURLToPath(new URL("results.md", import.meta.url));
 const SECONDS = 1000;
 /** The timeout of each call. */
 const TIMEOUT_MS = 5 * SECONDS;
@@ -448,7 +448,7 @@ function rowOf(rounds) {
 try {
   const text = await measure();
   console.log(text);
-  if (values.only === "") writeTable(PAGE, "<!-- node bench/what-happens-when.mjs -->", text);
+  if (values.only === "") writeTable(PAGE, "<!-- bench/what-happens-when.mjs -->", text);
 } catch (error) {
   console.error(error);
   process.exitCode = 1;
