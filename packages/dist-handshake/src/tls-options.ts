@@ -78,7 +78,6 @@ export const TLS_SIDE_SHAPE: ObjectShape = {
     dhparam: "bytes",
   } satisfies Record<keyof TlsSide, OptionShape>,
   restricting: ["ca", "minVersion", "ciphers"],
-  encrypts: true,
 };
 
 function readSide(side: TlsSide): TlsSide {

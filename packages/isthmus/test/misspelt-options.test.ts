@@ -1,8 +1,8 @@
 // The libraries refuse a misspelt option that would protect something, instead of running without it.
 
-import { checkOptions } from "@isthmus/bridge";
+import { checkOptions, startBridge } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
-import { startNode } from "@isthmus/core";
+import { startNode, startPg } from "@isthmus/core";
 import { tlsClientOptions } from "@isthmus/dist-handshake";
 import { startEpmdServer, staticResolver } from "@isthmus/epmd-client";
 import { natsDialer, startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
@@ -50,7 +50,8 @@ it.each([RUN.replace("${LEASE}", LEASES[0]), POOL, WEB, STARTER])(
 );
 
 describe("the libraries count null and false as left out", () => {
-  const keysOf = (shape) => Object.keys(shape.keys).filter((key) => key !== "name" && key !== "cookie");
+  const others = ["name", "cookie", "tls", "replaces"];
+  const keysOf = (shape) => Object.keys(shape.keys).filter((key) => !others.includes(key));
 
   it.each([null, false])("in the options of a node and a client: %s", async (empty) => {
     const all = (shape) => Object.fromEntries(keysOf(shape).map((key) => [key, empty]));
@@ -66,7 +67,7 @@ describe("the libraries count null and false as left out", () => {
     const options = { timeoutMs: empty, signal: empty };
     await using client = await connect(server.name, {
       ...options,
-      ...Object.fromEntries(["tls", "name", "profile", "balance", "logger"].map((key) => [key, empty])),
+      ...Object.fromEntries(["name", "profile", "balance", "logger"].map((key) => [key, empty])),
       cookie: "c",
       resolver: staticResolver({ [server.name]: { port: server.port } }),
     });
@@ -74,7 +75,7 @@ describe("the libraries count null and false as left out", () => {
     expect(await client.node.call({ name: "echo", node: server.name }, 7, options)).toBe(7);
   });
 
-  it.each([null, 0, ""])("so that verify: %j keeps TLS verifying", (verify) => {
+  it.each([null, 0, "", Number.NaN])("so that verify: %o keeps TLS verifying", (verify) => {
     expect(() => tlsClientOptions({ verify }, "a@h")).toThrow("ca is missing");
   });
 
@@ -85,14 +86,40 @@ describe("the libraries count null and false as left out", () => {
   });
 });
 
-it.each(["", 0])("tls: %j does not turn encryption off", async (tls) => {
+it.each([null, false, "", 0])("tls: %j does not turn encryption off", async (tls) => {
+  await using running = await node();
+  const shop = { node: "bridge@127.0.0.1", cookie: "c", epmd: false, listen: false, tls };
   const starts = [
     () => node({ tls }),
+    async () => running.configure({ tls }),
+    () => startBridge({ clusters: { shop }, routes: [] }),
     () => connect("a@127.0.0.1", { cookie: "c", tls }),
     () => startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tls }),
     async () => natsDialer({ servers: "127.0.0.1", site: "north", peer: "south", tls }),
   ];
-  for (const start of starts) await expect(start()).rejects.toThrow("tls must be an object");
+  for (const start of starts) await expect(start()).rejects.toThrow("tls is empty");
+});
+
+it.each([null, false, "", 0])("%j does not remove a check", async (empty) => {
+  await using running = await node();
+  await expect(node({ replaces: empty })).rejects.toThrow("replaces is empty");
+  expect(() => startPg(running, { hides: empty })).toThrow("hides is empty");
+});
+
+it.each([null, false])("%s does not remove the check of a server's site", (site) => {
+  expect(() => webSocket({ url: "wss://127.0.0.1/trunk", tls: { site } })).toThrow("tls.site is empty");
+});
+
+it.each([false, "", 0])("admit: %j does not admit everybody", (empty) => {
+  expect(() => acceptor().accept({ ...link, admit: empty })).toThrow("admit must be a function");
+  expect(() => new TrunkAcceptor({ site: "south", decoy: empty })).toThrow("decoy must be a function");
+});
+
+it("admit: null still leaves the option out", async () => {
+  const accepting = new TrunkAcceptor({ site: "south", decoy: null });
+  accepting.accept({ ...link, admit: null });
+  expect(accepting.links).toHaveLength(1);
+  await accepting.close();
 });
 
 it.each([null, false])("%s does not remove a link's secret", (empty) => {

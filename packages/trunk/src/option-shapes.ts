@@ -59,7 +59,7 @@ export const DIAL_SHAPE: ObjectShape = {
 
 export const ACCEPT_SHAPE: ObjectShape = {
   ...LINK,
-  keys: { ...LINK.keys, admit: "function" },
+  keys: { ...LINK.keys, admit: "guard" },
   required: ["peer"],
 };
 
@@ -70,7 +70,7 @@ export const ACCEPTOR_SHAPE: ObjectShape = {
     maxPending: "number",
     handshakeMs: "number",
     versions: { listOf: "instance" },
-    decoy: "function",
+    decoy: "guard",
     onRefused: "method",
   },
   required: ["site"],
@@ -86,11 +86,12 @@ export const LISTENER_SHAPE: ObjectShape = {
     port: "number",
     path: "string",
     // Without `ca`, no client needs a certificate.
-    tls: { keys: CERTIFICATES, required: ["cert"], restricting: ["ca"], neverEmpty: ["ca"], encrypts: true },
+    tls: { keys: CERTIFICATES, required: ["cert"], restricting: ["ca"], neverEmpty: ["ca"] },
     maxConnections: "number",
     logger: "instance",
   },
   restricting: ["host", "tls", "maxConnections"],
+  neverEmpty: ["tls"],
 };
 
 export const WEB_SOCKET_SHAPE: ObjectShape = {
@@ -99,6 +100,7 @@ export const WEB_SOCKET_SHAPE: ObjectShape = {
     tls: {
       keys: { ...CERTIFICATES, servername: "string", site: "string" },
       restricting: ["ca", "site"],
+      neverEmpty: ["site"],
       // The other keys are passed on to Node.js.
       open: true,
     },
@@ -121,7 +123,6 @@ export const NATS_SHAPE: ObjectShape = {
     tls: {
       keys: { ...CERTIFICATES, handshakeFirst: "flag" },
       restricting: ["ca", "handshakeFirst"],
-      encrypts: true,
       // The other keys are passed on to the NATS client.
       open: true,
     },
@@ -135,4 +136,5 @@ export const NATS_SHAPE: ObjectShape = {
   },
   required: ["servers"],
   restricting: ["tls"],
+  neverEmpty: ["tls"],
 };

@@ -29,7 +29,7 @@ export interface ObjectShape {
   readonly restricting?: readonly string[];
   /**
    * The keys that only `undefined` can leave out. Somebody who writes `isOpen && ["shop"]` may mean "nobody",
-   * whereas a missing list means "everybody".
+   * whereas a missing list means "everybody". And `tls: null` may stand for certificates that failed to load.
    */
   readonly neverEmpty?: readonly string[];
   /**
@@ -37,11 +37,6 @@ export interface ObjectShape {
    * copy keeps them, and they are refused only if they resemble a restricting or required key.
    */
   readonly open?: true;
-  /**
-   * Whether the object turns encryption on. An empty string, as from a variable that was set by mistake, then
-   * does not leave it out.
-   */
-  readonly encrypts?: true;
 }
 
 export interface ShapeReport {
@@ -62,6 +57,8 @@ const PLAIN_SHAPES = {
   /** Any value whose truthiness means what it says. */
   flag: { name: "true or false", read: readFlag },
   function: { name: "a function", read: readFunction },
+  /** A function that can refuse something. `false` may be meant to refuse everything, so it is an error. */
+  guard: { name: "a function", read: readFunction },
   /** A function that is called with the program's own options as `this`. */
   method: { name: "a function", read: readFunction },
   /** An object that has an identity, such as a clock, and is therefore not copied. */
@@ -142,16 +139,15 @@ export function requireShape<Options>(
 /** Programs write `isProduction && { ... }` or `process.env.POOL && { ... }` to leave an option out. */
 function isEmpty(value: unknown, shape: OptionShape): boolean {
   if (value === undefined || value === null) return true;
-  if (value !== false && value !== "" && value !== 0) return false;
+  // Only `false` itself turns a flag off, so that an unset variable cannot turn off `verify`.
+  if (shape === "flag") return !value && value !== false;
+  if (shape === "guard" || (value !== false && value !== "" && value !== 0)) return false;
 
-  if (typeof shape === "string") {
-    if (value === false) return shape !== "flag";
-    return ["flag", "function", "method", "instance"].includes(shape);
-  }
+  if (typeof shape === "string") return value === false || ["function", "method", "instance"].includes(shape);
   if ("orFalse" in shape) return value !== false && isEmpty(value, shape.orFalse);
   if ("oneOf" in shape) return shape.oneOf.includes(false) ? value !== false : value === false;
   // `topics: ""` may be meant to allow nothing, so it must not count as a missing list.
-  return value === false || !("listOf" in shape || "encrypts" in shape);
+  return value === false || !("listOf" in shape);
 }
 
 function readItem(item: unknown, shape: OptionShape, path: OptionPath, report: ShapeReport): unknown {

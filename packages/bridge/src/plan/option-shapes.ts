@@ -80,6 +80,7 @@ const CLUSTER: ObjectShape = {
     maxBytes: "number",
   } satisfies Keys<OwnClusterOptions & RemoteClusterOptions>,
   restricting: ["untrusted", "maxBytes", "tls", "listen", "clients"],
+  neverEmpty: ["tls"],
 };
 
 const ROUTE: ObjectShape = {

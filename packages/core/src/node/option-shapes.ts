@@ -10,7 +10,6 @@ import type { NodeOptions } from "./options.ts";
 export const NODE_TLS_SHAPE: ObjectShape = {
   keys: { dial: TLS_SIDE_SHAPE, accept: TLS_SIDE_SHAPE, checkNames: { oneOf: [true, false] } },
   restricting: ["dial", "accept", "checkNames"],
-  encrypts: true,
 };
 
 /** Describes the address of a listener or of an epmd. */
@@ -72,6 +71,7 @@ export const NODE_SHAPE: ObjectShape = {
     clock: "instance",
   } satisfies Record<keyof NodeOptions, OptionShape>,
   restricting: ["listen", "allow", "tls", "limits", "maxPendingHandshakes"],
+  neverEmpty: ["tls", "replaces"],
   // Programs spread their own settings into these options.
   open: true,
 };

@@ -66,6 +66,7 @@ const PG_SHAPE: ObjectShape = {
     logger: "instance",
     clock: "instance",
   } satisfies Record<keyof PgOptions, OptionShape>,
+  neverEmpty: ["hides"],
   open: true,
 };
 
