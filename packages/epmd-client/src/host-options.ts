@@ -1,5 +1,6 @@
-import { checkIsOptions } from "@isthmus/wire/internal";
+import { checkIsOptions, requireShape } from "@isthmus/wire/internal";
 import { epmdEnvironment } from "./environment.ts";
+import { REQUEST_SHAPE } from "./option-shapes.ts";
 
 const FIRST_USER_PORT = 1024;
 
@@ -17,5 +18,5 @@ export function hostOptions<Options extends { readonly host?: string }>(given: O
     return {} as Options;
 
   checkIsOptions(given, "epmd's options", '{ host: "db1", port: 4369 }', "EPMD_OPTIONS_INVALID");
-  return given;
+  return requireShape(given, REQUEST_SHAPE, "EPMD_OPTIONS_INVALID");
 }

@@ -9,10 +9,11 @@ import {
   silentLogger,
   type Timer,
 } from "@isthmus/wire";
-import { connectionClock, guarded, guardedLogger } from "@isthmus/wire/internal";
+import { connectionClock, guarded, guardedLogger, requireShape } from "@isthmus/wire/internal";
 import { DEFAULT_TIMEOUT_MS, discard, type EpmdAddress, exchange } from "./client.ts";
 import { epmdError } from "./errors.ts";
 import { hostOptions } from "./host-options.ts";
+import { REGISTER_SHAPE } from "./option-shapes.ts";
 import { alive2Format } from "./reply-reader.ts";
 import { type Alive2Fields, encodeAlive2Request } from "./requests.ts";
 
@@ -72,8 +73,9 @@ const DEFAULT_RETRY: BackoffOptions = { firstMs: 250, maxMs: 4000 };
  * @throws IsthmusError `EPMD_NAME_TAKEN`, `EPMD_NAME_INVALID`, `EPMD_OPTIONS_INVALID`, `EPMD_UNREACHABLE`,
  * `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
  */
-export async function register(options: RegisterOptions): Promise<Registration> {
-  const request = encodeAlive2Request(options);
+export async function register(given: RegisterOptions): Promise<Registration> {
+  const request = encodeAlive2Request(given);
+  const options = requireShape(given, REGISTER_SHAPE, "EPMD_OPTIONS_INVALID");
   const first = await announce(request, options, options.signal);
   return new KeptRegistration(request, options, first);
 }

@@ -12,6 +12,7 @@ import { listNames } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { type EpmdErrorCode, epmdError } from "./errors.ts";
 import { checkInteger } from "./names.ts";
+import { SERVER_SHAPE } from "./option-shapes.ts";
 import { isAnnouncing } from "./registration.ts";
 import { NodeRegistry, type RegistryLimits } from "./registry.ts";
 import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machine.ts";
@@ -351,8 +352,9 @@ const ENSURE_ATTEMPTS = 4;
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`,
  * `EPMD_ENVIRONMENT_INVALID`
  */
-export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {
-  const { port, addresses } = checkedEndpoint(options);
+export async function startEpmdServer(given: EpmdServerOptions = {}): Promise<EpmdServer> {
+  const options = readOptions(given);
+  const { port, addresses } = options;
   const server = new EmbeddedEpmd(options);
   for (let attempt = 1; ; attempt++) {
     try {
@@ -365,25 +367,26 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
   }
 }
 
-/** Checks the options, and returns where the server is to listen. */
-function checkedEndpoint(options: EpmdServerOptions): { port: number; addresses: readonly string[] } {
+/** Returns a checked copy of the options that also says where the server is to listen. */
+function readOptions(
+  given: EpmdServerOptions,
+): EpmdServerOptions & { port: number; addresses: readonly string[] } {
   const environment = epmdEnvironment();
   // Passing the default port in place of the options has always worked.
-  if ((options as unknown) !== environment.port) {
+  if ((given as unknown) !== environment.port) {
     checkIsOptions(
-      options,
+      given,
       "The server's options",
       '{ addresses: ["10.0.0.5"], port: 4369 }',
       "EPMD_OPTIONS_INVALID",
     );
-    // Without `addresses`, the server listens on all of them.
-    requireShape(options, { keys: { addresses: "any" }, restricting: ["addresses"] }, "EPMD_OPTIONS_INVALID");
   }
 
+  const options = requireShape(given, SERVER_SHAPE, "EPMD_OPTIONS_INVALID");
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const addresses = options.addresses ?? environment.addresses;
   checkAddresses(addresses);
-  return { port, addresses };
+  return { ...options, port, addresses };
 }
 
 /**
@@ -392,8 +395,9 @@ function checkedEndpoint(options: EpmdServerOptions): { port: number; addresses:
  * @throws IsthmusError `EPMD_PORT_IN_USE` if a program other than epmd uses the port, and the errors of
  * {@link startEpmdServer}
  */
-export async function ensureEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer | undefined> {
-  const { port } = checkedEndpoint(options);
+export async function ensureEpmdServer(given: EpmdServerOptions = {}): Promise<EpmdServer | undefined> {
+  const options = readOptions(given);
+  const { port } = options;
   if (port === 0) return await startEpmdServer(options);
 
   for (let attempt = 1; ; attempt++) {

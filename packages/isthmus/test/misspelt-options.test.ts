@@ -1,10 +1,12 @@
 // The libraries refuse a misspelt option that would protect something, instead of running without it.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { checkOptions, startBridge } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { startNode, startPg } from "@isthmus/core";
 import { tlsClientOptions } from "@isthmus/dist-handshake";
-import { startEpmdServer, staticResolver } from "@isthmus/epmd-client";
+import { listNames, register, startEpmdServer, staticResolver } from "@isthmus/epmd-client";
+import { connectNodes, disconnectNodes, discoverNodes, epmd, startTopology } from "@isthmus/strategies";
 import { natsDialer, startWebSocketListener, TrunkAcceptor, webSocket } from "@isthmus/trunk";
 import { silentLogger } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
@@ -30,6 +32,7 @@ it.each([
     () => connect("a@127.0.0.1", { cookie: "c", tls: { min_version: "TLSv1.3" } }),
   ],
   ["Write addresses instead", () => startEpmdServer({ port: 0, address: "127.0.0.1" })],
+  ["addresses must be an array", () => startEpmdServer({ port: 0, addresses: "127.0.0.1" })],
   ["Write tls instead", () => startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tsl: {} })],
   ["Write site instead", async () => webSocket({ url: "wss://127.0.0.1/trunk", tls: { sites: "north" } })],
   ["Write certificate instead", async () => acceptor().accept({ ...link, certificates: true })],
@@ -73,6 +76,47 @@ describe("the libraries count null and false as left out", () => {
     });
     expect(await client.server("echo", options).call(7)).toBe(7);
     expect(await client.node.call({ name: "echo", node: server.name }, 7, options)).toBe(7);
+  });
+
+  it.each([null, false, "", Number.NaN])("in the limits of a call or a receive: %o", async (empty) => {
+    await using server = await node({ listen: { host: "127.0.0.1" } });
+    server.serve("echo", { call: (request) => sleep(20, request) });
+    const resolver = staticResolver({ [server.name]: { port: server.port } });
+    await using client = await connect(server.name, { cookie: "c", resolver });
+
+    const limits = { timeoutMs: empty, signal: empty };
+    const process = server.spawn();
+    const received = process.receive(limits);
+    expect(await client.server("echo", limits).call(7)).toBe(7);
+    expect(await server.call("echo", 7, limits)).toBe(7);
+    server.send(process.pid, 7);
+    expect(await received).toBe(7);
+  });
+
+  it.each([null, false])("in the options of epmd's server and client: %s", async (empty) => {
+    const emptied = (keys) => Object.fromEntries(keys.split(" ").map((key) => [key, empty]));
+    const options = emptied("addresses maxNames packetTimeoutMs onForeignNode seconds clock");
+    await using server = await startEpmdServer({ ...options, port: 0 });
+    expect(server.addresses).toContain("127.0.0.1");
+
+    const { port } = server;
+    await using _ = await register({ ...emptied("signal clock"), name: "a", port: 5000, epmd: { port } });
+    const { nodes } = await listNames({ ...emptied("host signal clock maxReplyBytes"), port });
+    expect(nodes).toEqual([{ name: "a", port: 5000 }]);
+  });
+
+  it.each([null, false])("in the options for running a strategy: %s", async (empty) => {
+    await using server = await node({ listen: { host: "127.0.0.1" } });
+    const resolver = staticResolver({ [server.name]: { port: server.port } });
+    await using own = await node({ name: "b@127.0.0.1", resolver });
+    const options = { clock: empty, signal: empty, maxDials: empty, guard: empty, logger: silentLogger };
+    const listed = () => epmd({ hosts: [server.name] });
+
+    const found = await discoverNodes(listed(), { ...options, self: own.name });
+    expect(await connectNodes(found, { ...options, node: own })).toEqual([]);
+    expect(await disconnectNodes([server.name], { ...options, node: own })).toEqual([]);
+    await using _ = startTopology({ ...options, name: "shop", strategy: listed(), node: own });
+    await expect.poll(() => own.nodes()).toHaveLength(1);
   });
 
   it.each([null, 0, "", Number.NaN])("so that verify: %o keeps TLS verifying", (verify) => {

@@ -6,7 +6,8 @@ import { addressText, nameAtom, type ProcessAddress, resolveProcess, toAtom } fr
 import { SHUTDOWN } from "../process/atoms.ts";
 import type { ProcessContext } from "../process/context.ts";
 import type { Process } from "../process/process.ts";
-import { type CallOptions, downError, limitsOf, unreachableAdvice } from "./gen-call.ts";
+import { limitsOf } from "../process/wait-limits.ts";
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, downError, unreachableAdvice } from "./gen-call.ts";
 import type { ProcessTable } from "./process-table.ts";
 
 const NOTIFY = atom("notify");
@@ -81,7 +82,7 @@ export class EventManagers {
    * because that works with every OTP release.
    */
   async #request(manager: ProcessAddress, request: Term, options: CallOptions = {}): Promise<Term> {
-    const { timeoutMs, signal } = limitsOf(options);
+    const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = limitsOf(options);
     signal?.throwIfAborted();
     const target = resolveProcess(manager, this.#context.self);
     const what = `The request to ${addressText(target)}`;

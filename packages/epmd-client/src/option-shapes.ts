@@ -1,0 +1,44 @@
+// Describes the options of this package's entry points for `readShape`. Numbers are left to the code that uses
+// them.
+import type { ObjectShape } from "@isthmus/wire/internal";
+
+const WAITING = { timeoutMs: "any", signal: "instance", clock: "instance" } as const;
+
+export const REQUEST_SHAPE: ObjectShape = {
+  keys: { ...WAITING, host: "string", port: "any", family: "any", maxReplyBytes: "any" },
+  open: true,
+};
+
+export const REGISTER_SHAPE: ObjectShape = {
+  keys: {
+    ...WAITING,
+    name: "any",
+    port: "any",
+    epmd: "any",
+    keep: { orFalse: "any" },
+    retry: "any",
+    onChange: "method",
+    logger: "instance",
+    random: "function",
+  },
+  open: true,
+};
+
+export const SERVER_SHAPE: ObjectShape = {
+  keys: {
+    addresses: { listOf: "string" },
+    port: "any",
+    relaxedCommandCheck: { orFalse: "any" },
+    packetTimeoutMs: "any",
+    maxConnections: "any",
+    maxNames: "any",
+    maxUnusedNames: "any",
+    onForeignNode: "method",
+    logger: "instance",
+    clock: "instance",
+    seconds: "function",
+  },
+  // Without `addresses`, the server listens on those in `ERL_EPMD_ADDRESS`.
+  restricting: ["addresses"],
+  open: true,
+};
