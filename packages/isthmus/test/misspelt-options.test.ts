@@ -35,6 +35,7 @@ it.each([
   ["addresses must be an array", () => startEpmdServer({ port: 0, addresses: "127.0.0.1" })],
   ["Write tls instead", () => startWebSocketListener({ acceptor: acceptor(), host: "127.0.0.1", tsl: {} })],
   ["Write site instead", async () => webSocket({ url: "wss://127.0.0.1/trunk", tls: { sites: "north" } })],
+  ["handshakeMs", async () => new TrunkAcceptor({ site: "south", handshakeMs: 0 })],
   ["Write certificate instead", async () => acceptor().accept({ ...link, certificates: true })],
 ])("%s (%#)", async (message, start) => {
   await expect(start()).rejects.toMatchObject({

@@ -9,7 +9,7 @@ import {
 import { connectionClock, guarded, guardedLogger, requireShape, synchronous } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
 import { type AcceptedLink, AcceptingHandshake } from "./handshake.ts";
-import { trunkLimits } from "./limits.ts";
+import { type TrunkLimits, trunkLimits } from "./limits.ts";
 import { type CheckedLink, checkLink, type LinkOptions, type SessionRequest, TrunkLink } from "./link.ts";
 import { ACCEPT_SHAPE, ACCEPTOR_SHAPE } from "./option-shapes.ts";
 import type { TrunkVersion } from "./protocol.ts";
@@ -67,6 +67,7 @@ export class TrunkAcceptor {
   /** The number of refused connections for each error code. */
   readonly refused = new Map<string, number>();
   readonly #options: AcceptorOptions;
+  readonly #limits: TrunkLimits;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #accepted = new Set<Accepted>();
@@ -76,6 +77,8 @@ export class TrunkAcceptor {
   constructor(given: AcceptorOptions) {
     const options = requireShape(given, ACCEPTOR_SHAPE, "TRUNK_OPTIONS_INVALID");
     this.#options = options;
+    const { handshakeMs } = options;
+    this.#limits = trunkLimits(handshakeMs === undefined ? {} : { handshakeMs });
     this.site = options.site;
     this.#clock = options.clock ?? connectionClock;
     this.#logger = boundedLogger(options.logger ?? silentLogger, this.#clock);
@@ -123,8 +126,8 @@ export class TrunkAcceptor {
       wire.close();
       return;
     }
-    const { versions, handshakeMs } = this.#options;
-    const limits = trunkLimits(handshakeMs === undefined ? {} : { handshakeMs });
+    const { versions } = this.#options;
+    const limits = this.#limits;
     const admitting = ({ trunk, admit, ...link }: Accepted): AcceptedLink => ({
       ...link,
       start: (resume, terms) => {
