@@ -1,5 +1,5 @@
-// Describes the options of this package's entry points for `readShape`. Numbers are left to the code that uses
-// them.
+// Describes the options of this package's entry points for `readShape`. Numbers are left to the code that
+// uses them.
 import type { ObjectShape } from "@isthmus/wire/internal";
 
 const WAITING = { timeoutMs: "any", signal: "instance", clock: "instance" } as const;
