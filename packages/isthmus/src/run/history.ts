@@ -65,8 +65,12 @@ export class History {
   #sampledAt: string;
   /** When the bridge was last seen not to be running. Undefined once its start is over. */
   #startingSince: number | undefined;
-  /** The count of lost log lines, since when it has had that value, and how much of it is past. */
-  #log: { readonly lost: number; readonly since: number; readonly past: number };
+  /** The total of lost log lines at the last sample. */
+  #lostLogLines: number;
+  /** When that total last grew. */
+  #logLostAt: number;
+  /** The lost lines that no longer cause a warning, because ten minutes without a loss have followed. */
+  #pastLostLogLines = 0;
   #timer: Timer;
 
   constructor({ dateNow = Date.now, ...options }: HistoryOptions) {
@@ -76,7 +80,8 @@ export class History {
     // A reload can add the admin server to a bridge that has been running for long.
     const { bridge, lostLogLines } = options.status();
     this.#traffic = new TrafficHistory(clock.now(), bridge);
-    this.#log = { lost: lostLogLines, since: clock.now(), past: 0 };
+    this.#lostLogLines = lostLogLines;
+    this.#logLostAt = clock.now();
     this.#sampledAt = new Date(dateNow()).toISOString();
     this.#startingSince = clock.now();
     this.#timer = clock.after(STARTING_SAMPLE_MS, this.#tick);
@@ -102,7 +107,7 @@ export class History {
       sampledAt: this.#sampledAt,
       delayMs: this.#delay.delayMs,
       waiting: this.#waiting,
-      pastLostLogLines: this.#log.past,
+      pastLostLogLines: this.#pastLostLogLines,
     };
   }
 
@@ -127,10 +132,11 @@ export class History {
     const { clock, dateNow } = this.#options;
     const now = clock.now();
     const status = this.#options.status();
-    const { bridge, readiness, lostLogLines: lost } = status;
+    const { bridge, readiness, lostLogLines } = status;
     this.#sampledAt = new Date(dateNow()).toISOString();
-    if (lost !== this.#log.lost) this.#log = { ...this.#log, lost, since: now };
-    else if (now - this.#log.since >= LOG_LOST_MS) this.#log = { ...this.#log, past: lost };
+    if (lostLogLines !== this.#lostLogLines) this.#logLostAt = now;
+    this.#lostLogLines = lostLogLines;
+    if (now - this.#logLostAt >= LOG_LOST_MS) this.#pastLostLogLines = lostLogLines;
     this.#waiting = bridge === undefined ? [] : this.#waitingWatch.sample(bridge, now);
     if (bridge !== undefined) this.#traffic.sample(bridge, now, this.#sampledAt);
     else {

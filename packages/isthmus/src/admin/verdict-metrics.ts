@@ -1,0 +1,33 @@
+// The metrics that export what the views conclude, so that the alerts need not judge again.
+
+import type { BridgeStatus } from "@isthmus/bridge";
+import { isAboutSpeed, isSerious, keyOf, routeNodes } from "../../console/words.js";
+import { badConnections, vanishingBridges } from "../status/bad-connections.ts";
+import { hasStoppedCallers } from "../status/clusters.ts";
+import { listProblems } from "../status/overview.ts";
+import type { Report } from "../status/report.ts";
+
+type Series = readonly [
+  name: `isthmus_${"function_outage" | "function_slowed" | "callers_stopped" | "connection_bad"}`,
+  value: number,
+  labels: Readonly<Record<string, string>>,
+];
+
+export function* verdictSeries(report: Report, bridge: BridgeStatus): Iterable<Series> {
+  const problems = listProblems([report]).filter(isSerious);
+  const down = new Set(problems.flatMap(({ outages = [] }) => outages.map(keyOf)));
+  const slowed = new Set(problems.filter(isAboutSpeed).flatMap(({ degraded = [] }) => degraded.map(keyOf)));
+  for (const { from, to, name } of routeNodes(bridge.targets)) {
+    const labels = { from, to, name };
+    yield ["isthmus_function_outage", Number(down.has(keyOf(labels))), labels];
+    yield ["isthmus_function_slowed", Number(slowed.has(keyOf(labels))), labels];
+  }
+
+  for (const cluster of bridge.clusters)
+    yield ["isthmus_callers_stopped", Number(hasStoppedCallers(cluster, bridge)), { cluster: cluster.id }];
+
+  for (const { cluster, facts, reason } of badConnections(bridge, report.recent))
+    yield ["isthmus_connection_bad", 1, { cluster, node: facts.node, reason }];
+  if (vanishingBridges(bridge) !== undefined)
+    yield ["isthmus_connection_bad", 1, { cluster: "", node: "", reason: "bridges" }];
+}
