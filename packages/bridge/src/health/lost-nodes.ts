@@ -30,7 +30,7 @@ export interface LostNode {
   /** Whether discovery named the node when it was last lost. */
   readonly isDiscovered: boolean;
   /** Oldest first. */
-  readonly losses: { readonly at: number; readonly reason: LossReason }[];
+  readonly losses: { readonly at: number; readonly reason: LossReason; readonly isDiscovered: boolean }[];
 }
 
 export class LostNodes {
@@ -59,7 +59,7 @@ export class LostNodes {
     this.totals[reason]++;
 
     const losses = this.#nodes.get(node)?.losses ?? [];
-    if (losses.push({ at: this.#clock.now(), reason }) > MAX_LOSSES) losses.shift();
+    if (losses.push({ at: this.#clock.now(), reason, isDiscovered }) > MAX_LOSSES) losses.shift();
     this.#nodes.delete(node);
     this.#nodes.set(node, { isDiscovered, losses });
     if (this.#nodes.size > MAX_NODES) this.#makeRoom();

@@ -27,7 +27,12 @@ export interface ConnectionFacts {
   /** How often the connection was lost in the last hour, up to 999. */
   readonly lostLastHour: number;
   /** The latest five of those losses, newest first. */
-  readonly losses: readonly { readonly reason: LossReason; readonly secondsAgo: number }[];
+  readonly losses: readonly {
+    readonly reason: LossReason;
+    readonly secondsAgo: number;
+    /** Set if discovery did not name the node then. The bridge itself disconnects a node that was removed. */
+    readonly wasUndiscovered?: true;
+  }[];
 }
 
 /** @param connected the nodes that are connected now */
@@ -58,7 +63,11 @@ export function connectionFacts(
       losses: losses
         .slice(-MAX_LISTED_LOSSES)
         .reverse()
-        .map(({ at, reason }) => ({ reason, secondsAgo: secondsOf(now - at) })),
+        .map((loss) => ({
+          reason: loss.reason,
+          secondsAgo: secondsOf(now - loss.at),
+          ...(!loss.isDiscovered && { wasUndiscovered: true }),
+        })),
     };
   });
 }

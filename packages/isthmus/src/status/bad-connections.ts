@@ -54,7 +54,7 @@ function reasonFor(
   hasCpuTime: boolean,
 ): BadConnection["reason"] | undefined {
   if (!isDiscovered) return undefined;
-  const recentLosses = losses.filter(isRecent);
+  const recentLosses = losses.filter((loss) => isRecent(loss) && !loss.wasUndiscovered);
   if (recentLosses.some(({ reason }) => reason === "stalled")) return "stalled";
   if (recentLosses.length >= MIN_LOSSES) return "lost";
   if (slowSeconds < SLOW_SECONDS || !hasCpuTime) return undefined;

@@ -96,6 +96,16 @@ describe("a bad connection", () => {
     expect(factsOf(scene, "billing1").lostLastHour).toBe(4);
   });
 
+  it("is not a node that reloads or discovery have removed and added again", async () => {
+    await using scene = await startScene();
+    for (let losses = 0; losses < 3; losses++) await scene.restart(1);
+    scene.discover("billing");
+    await scene.restart(1);
+    await scene.during(6);
+    scene.expectCalm();
+    expect(factsOf(scene, "billing1")).toMatchObject({ isDiscovered: true, lostLastHour: 4 });
+  });
+
   it("is a node that was cut off for not reading, even once", async () => {
     await using scene = await startScene();
     scene.discover("billing");
