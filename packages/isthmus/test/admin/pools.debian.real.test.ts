@@ -91,7 +91,7 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
   it("raise one alert for each pair of clusters when a node is scaled away", () => {
     const up = (name: string) => `isthmus_route_nodes{from="shop",to="billing",name="${name}",state="up"}`;
     const fewer = { [up("a")]: "2x59 1x20", [up("b")]: "2x59 1x20" };
-    const degraded = `count by (${label}) (ALERTS{alertname="IsthmusRouteDegraded",alertstate="firing"})`;
+    const degraded = `count by (${label}) (ALERTS{alertname="IsthmusRouteDegraded",alertstate="firing",state="up"})`;
     check([fewer, fewer], { [degraded]: { [`{${label}="us"}`]: 1 } }, "76m");
   });
 
