@@ -12,9 +12,8 @@ import { ago, counted, duration, size, times } from "./words.js";
  * @property {ConnectionFacts | undefined} facts
  */
 
-/** Further rows are folded, unless their nodes are unusual. */
-const MAX_ROWS = 10;
-const MAX_UNUSUAL_ROWS = 20;
+/** Further rows are folded. */
+const MAX_ROWS = 20;
 /** A round trip is unusual if it takes this long, and this many times as long as the cluster's median. */
 const OUTLIER = { ms: 100, factor: 5 };
 const SLOW_TRIP_MS = 2000;
@@ -89,8 +88,7 @@ export function nodeRows(cluster) {
       lossesOf(b) - lossesOf(a) ||
       a.node.localeCompare(b.node, "en", { numeric: true }),
   );
-  const count = Math.max(MAX_ROWS, Math.min(MAX_UNUSUAL_ROWS, rows.filter(isUnusual).length));
-  return { shown: rows.slice(0, count), folded: rows.slice(count) };
+  return { shown: rows.slice(0, MAX_ROWS), folded: rows.slice(MAX_ROWS) };
 }
 
 /**

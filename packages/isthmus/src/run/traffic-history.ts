@@ -79,12 +79,14 @@ export class TrafficHistory {
       .filter((route) => !isLeftToOthers(route, bridge))
       .sort((a, b) => b.at - a.at)
       .slice(0, MAX_SILENT);
+    const nodes = bridge.targets.flatMap((target) => target.nodes);
     return {
       seconds: Math.round((now - (this.#periods[0]?.start ?? this.#sampledAt)) / 1000),
       calls: total("successes") + Math.max(0, total("failures") - total("cancelled")),
       successes: total("successes"),
       cancelled: total("cancelled"),
-      inFlight: sum(bridge.targets.flatMap(({ nodes }) => nodes.map(({ inFlight }) => inFlight))),
+      inFlight: sum(nodes.map(({ inFlight }) => inFlight)),
+      onSilentNodes: sum(nodes.map(({ state, inFlight }) => (state === "silent" ? inFlight : 0))),
       messages: total("messages"),
       slowest: means.sort((a, b) => b.ms - a.ms)[0],
       silent: silent.map(({ from, to, name, since }) => {

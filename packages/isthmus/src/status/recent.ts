@@ -4,10 +4,17 @@ import { createHash } from "node:crypto";
 import { groupBy } from "@isthmus/bridge/internal";
 import type { Evidence, Problem } from "../../console/overview.js";
 import { isSerious, keyOf, sum } from "../../console/words.js";
-import { KINDS, LEVELS } from "./kinds.ts";
+import { type Code, KINDS, LEVELS } from "./kinds.ts";
 import type { Report } from "./report.ts";
 
 const MAX_ENDED = 20;
+/** The kinds whose title has the cause, and whose details begin with advice. */
+const ONLY_ADVICE: readonly string[] = [
+  "node_missing",
+  "client_behind",
+  "reload_refused",
+  "certificate_expires",
+] satisfies Code[];
 
 /** A short form of a problem's id, which can be as long as a peer's longest reason. */
 export function shortId(id: string): string {
@@ -39,17 +46,30 @@ export function withBeginnings(problems: readonly Problem[], reports: readonly R
 /** The problems that have ended in the last five minutes, newest first. @param current those that have not */
 export function endedProblems(reports: readonly Report[], current: readonly Problem[]): Problem[] {
   const seen = new Set(current.filter(isSerious).map(({ id }) => shortId(id)));
-  // An ended entry has only its title, so two with the same title would look like a mistake.
-  const titles = new Set<string>();
+  // An ended entry is short, so two can have the same text, which would look like a mistake.
+  const texts = new Set<string>();
   return reports
     .flatMap(({ recent }) => recent?.ended ?? [])
     .sort((a, b) => b.until.localeCompare(a.until))
     .filter(({ id }) => !seen.has(id) && seen.add(id))
-    .filter(({ title }) => !titles.has(title) && titles.add(title))
-    .slice(0, MAX_ENDED)
-    .map(({ id, code, title, since, until }) => {
-      return { id: `ended ${id}`, code, level: "notice", title, details: [], since, until };
-    });
+    .map(({ id, code, title, details, since, until }): Problem => {
+      return {
+        id: `ended ${id}`,
+        code,
+        level: "notice",
+        title,
+        details: causeIn(details, code),
+        since,
+        until,
+      };
+    })
+    .filter(({ title, details }) => !texts.has(title + details) && texts.add(title + details))
+    .slice(0, MAX_ENDED);
+}
+
+/** The first sentence of a problem's details. The rest is advice, which an ended entry leaves out. */
+function causeIn([first]: readonly string[], code: string): string[] {
+  return first === undefined || ONLY_ADVICE.includes(code) ? [] : first.split(/(?<=\.) /, 1);
 }
 
 /**
@@ -93,6 +113,7 @@ export function poolEvidence(all: readonly Evidence[]): Evidence {
     successes: total(({ successes }) => successes),
     cancelled: total(({ cancelled }) => cancelled),
     inFlight: total(({ inFlight }) => inFlight),
+    onSilentNodes: total(({ onSilentNodes = 0 }) => onSilentNodes),
     messages: total(({ messages }) => messages),
     slowest: all.flatMap(({ slowest }) => slowest ?? []).sort((a, b) => b.ms - a.ms)[0],
     silent: silent.filter((route, at) => silent.findIndex((one) => keyOf(one) === keyOf(route)) === at),

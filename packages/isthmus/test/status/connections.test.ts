@@ -58,8 +58,8 @@ describe("the row of a node", () => {
       .split("\n")
       .slice(1);
     expect(rows[0]).toMatch(/shop57@shop .*round trip 400 ms/);
-    expect(rows.slice(10)).toEqual([
-      expect.stringContaining("and 50 more nodes, with round trips of up to 1.0 ms"),
+    expect(rows.slice(20)).toEqual([
+      expect.stringContaining("and 40 more nodes, with round trips of up to 1.0 ms"),
     ]);
   });
 });

@@ -46,8 +46,45 @@ it("a function that has become slow is a warning with its nodes, and then an end
   scene.work.fill(() => OK);
   await scene.during(30, () => scene.call(0));
   scene.expectCalm();
-  expect(scene.overview().ended).toMatchObject([{ level: "notice", title: "slow: api:f0/0" }]);
+  expect(scene.overview().ended).toMatchObject([
+    { level: "notice", title: "slow: api:f0/0", details: [expect.stringContaining("took 4.0 s")] },
+  ]);
   expect(scene.screens().status).toMatch(/ended slow: api:f0\/0 \(from [\d:]+ to [\d:]+\)/);
+});
+
+it("an outage that has ended keeps its cause, and is not called rare", async () => {
+  await using scene = await startHealthy();
+  scene.work.fill(raises);
+  await scene.during(25, () => scene.call(0));
+  scene.work.fill(() => OK);
+  await scene.during(30, () => scene.call(0));
+  scene.expectCalm();
+  expect(scene.overview().ended).toMatchObject([{ details: [expect.stringMatching(/^error failed/)] }]);
+  expect(scene.screens().status).toMatch(/RARE OR PAST \(counted in the last 5 minutes\) failed api:f0/);
+});
+
+it("the summary's share counts the calls that wait for a silent node, but no other waiting calls", async () => {
+  await using scene = await startHealthy();
+  scene.work.fill(hangs);
+  await scene.during(10, () => scene.call(0, { timeoutMs: 60_000 }));
+  for (const text of Object.values(scene.screens())) expect(text).toMatch(/calls, and 100 % succeeded/);
+
+  const silence = (target) => ({
+    ...target,
+    nodes: target.nodes.map((one) => ({ ...one, state: "silent" })),
+  });
+  scene.edit = (bridge) => ({ ...bridge, targets: bridge.targets.map(silence) });
+  for (const text of Object.values(scene.screens()))
+    expect(text).toMatch(/had (40|80) calls, and 50 % succeeded. Callers are waiting for (20|40) answers/);
+});
+
+it("calls that have found no node do not blame `ready`, which the route may not have", async () => {
+  await using scene = await startHealthy();
+  for (const at of [0, 1, 2]) await scene.clusters.node(`billing${at}`).close();
+  await scene.during(2, () => scene.call(0));
+  for (const at of [0, 1, 2]) await scene.restart(at);
+  await scene.during(11, () => scene.call(0));
+  expect(scene.screens().status).toContain("the route had no node that could take the call");
 });
 
 describe("calls", () => {
