@@ -31,6 +31,8 @@ it.each([
   "headers: { service: s3cret }",
   "options: { config: { service: s3cret } }",
   "node_basename: { key: s3cret }",
+  'hosts: ["https://root:s3cret@etcd1:2379"]',
+  'service: "postgres://shop:s3cret@db/shop"',
 ])("an error hides the strategy's %s", async (options) => {
   const message = await errorFor(options);
   expect(message).toContain("***");
