@@ -1,3 +1,4 @@
+import { accessSync, constants } from "node:fs";
 import * as v from "valibot";
 import { optionInvalid } from "../errors.ts";
 import { isObject } from "../json.ts";
@@ -55,11 +56,11 @@ export const SOURCE_OPTIONS = {
     v.optional(filePath),
   ),
   certFile: about(
-    "A PEM file with a client certificate. Default: `CONSUL_CLIENT_CERT`.",
+    "A PEM file with a client certificate. Default: `CONSUL_CLIENT_CERT`, if that file can be read.",
     v.optional(filePath),
   ),
   keyFile: about(
-    "A PEM file with the client certificate's private key. Default: `CONSUL_CLIENT_KEY`.",
+    "A PEM file with the client certificate's private key. Default: `CONSUL_CLIENT_KEY`, if that file can be read.",
     v.optional(filePath),
   ),
   disableVerifySsl: about("Set to `true` to accept any server certificate.", v.optional(flag), {
@@ -124,14 +125,33 @@ export function access(options: SourceOptions): ConsulAccess {
   return {
     baseUrl: consulUrl(baseUrl ?? (process.env["CONSUL_HTTP_ADDR"] || "http://localhost:8500")),
     token: accessToken ?? (process.env["CONSUL_HTTP_TOKEN"] || undefined),
-    // Read the file for each request, so that a renewed certificate is picked up.
+    // Read the files for each request, so that a renewed certificate is picked up.
     get ca() {
       return ca === undefined ? undefined : readCa(ca);
     },
-    certFile: certFile ?? (process.env["CONSUL_CLIENT_CERT"] || undefined),
-    keyFile: keyFile ?? (process.env["CONSUL_CLIENT_KEY"] || undefined),
+    get certFile() {
+      return certFile ?? readableFileOf("CONSUL_CLIENT_CERT");
+    },
+    get keyFile() {
+      return keyFile ?? readableFileOf("CONSUL_CLIENT_KEY");
+    },
     rejectUnauthorized: !(disableVerifySsl ?? false),
   };
+}
+
+/**
+ * Returns the path in a variable, if we can read that file. A host may set Consul's variables for other users
+ * or containers, which must not break the requests to an agent that asks for no certificate.
+ */
+function readableFileOf(variable: string): string | undefined {
+  const path = process.env[variable];
+  if (!path) return undefined;
+  try {
+    accessSync(path, constants.R_OK);
+    return path;
+  } catch {
+    return undefined;
+  }
 }
 
 function consulUrl(text: string): string {

@@ -28,7 +28,7 @@ export function certificateAdvice(code: string): string | undefined {
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return "The server's certificate does not match the host in the URL. Use the certificate's host name in the URL, or set tls_server_name if the strategy has that option.";
   if (/CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA/.test(code))
-    return "The server requires a client certificate that it trusts. Check cert_file and key_file.";
+    return "The server requires a client certificate that it trusts. Check cert_file and key_file, and that both files can be read.";
   // Node.js 24 refuses keys that Node.js 20 accepts, and has no code of its own for a server's weak key.
   if (code === "UNSPECIFIED" || /_KEY_TOO_SMALL$|_MD_TOO_WEAK$/.test(code))
     return `${code === "UNSPECIFIED" ? "The server's" : "Our"} certificate may be too weak for this version of Node.js. An RSA key needs at least 2048 bits, and the signature needs SHA-256.`;

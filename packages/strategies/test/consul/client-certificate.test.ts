@@ -20,10 +20,14 @@ const INSTANCES = [{ Node: { Address: "10.0.0.5" }, Service: {} }];
 const server = createServer({ ...agent, requestCert: true }, (_, response) =>
   response.end(JSON.stringify(INSTANCES)),
 );
-beforeAll(() => once(server.listen(0, "127.0.0.1"), "listening"));
+const lenientServer = createServer(agent, (_, response) => response.end(JSON.stringify(INSTANCES)));
+beforeAll(() =>
+  Promise.all([server, lenientServer].map((one) => once(one.listen(0, "127.0.0.1"), "listening"))),
+);
 afterEach(() => vi.unstubAllEnvs());
 afterAll(() => {
   server.close();
+  lenientServer.close();
   rmSync(folder, { recursive: true });
 });
 
@@ -42,11 +46,28 @@ it.each([
 });
 
 it("names a certificate that cannot be read", async () => {
-  const run = start({ CONSUL_CLIENT_CERT: missing, CONSUL_CLIENT_KEY: keyFile });
+  const run = start({}, { certFile: missing, keyFile });
   await expect.poll(() => run.failure()?.message).toContain(missing);
+});
+
+it.each([
+  ["certificate", { CONSUL_CLIENT_CERT: missing, CONSUL_CLIENT_KEY: keyFile }],
+  ["key", { CONSUL_CLIENT_CERT: certFile, CONSUL_CLIENT_KEY: missing }],
+])("needs no %s from Consul's variables if the agent asks for none", async (_, env) => {
+  const baseUrl = `https://127.0.0.1:${lenientServer.address().port}`;
+  await expect.poll(start(env, { baseUrl }).nodes).toEqual(["me@10.0.0.5"]);
+});
+
+it("fails until the file of Consul's variable appears, if the agent asks for a certificate", async () => {
+  const late = join(folder, "late.pem");
+  const run = start({ CONSUL_CLIENT_CERT: late, CONSUL_CLIENT_KEY: keyFile }, { pollingInterval: 50 });
+  await expect.poll(() => run.failure()?.message).toContain("that both files can be read");
+
+  writeFileSync(late, client.cert);
+  await expect.poll(run.nodes, { timeout: 10_000 }).toEqual(["me@10.0.0.5"]);
 });
 
 it("does not read the certificate for plain HTTP", async () => {
   const { url: baseUrl } = await jsonService(() => INSTANCES);
-  await expect.poll(start({ CONSUL_CLIENT_CERT: missing }, { baseUrl }).nodes).toEqual(["me@10.0.0.5"]);
+  await expect.poll(start({}, { baseUrl, certFile: missing }).nodes).toEqual(["me@10.0.0.5"]);
 });
