@@ -107,6 +107,24 @@ describeNetwork("the Erlang starter", () => {
       await expect.poll(log, SOON).toContain("local node connected");
     });
 
+    it("starts a console although no log folder can be created", SLOW, async () => {
+      const [host] = await hostsOfTest(1);
+      const release = `${project}/_build/default/rel/billing`;
+      const own = {
+        NODE_ADDRESS: host.address,
+        PEER_HOSTS: host.address,
+        RELX_COOKIE: "the_consoles_cookie",
+      };
+      const node = await start(host, release, "exec bin/billing console -noinput", {
+        ...own,
+        RUNNER_LOG_DIR: `${release}/form.yaml/log`,
+        RELX_OUT_FILE_PATH: mkdtempSync(join(home, "node-")),
+      });
+
+      await expect.poll(() => !node.running || node.output.includes("local node connected"), SOON).toBe(true);
+      expect(node.output).toContain("local node connected");
+    });
+
     it.each(isNightly ? ["without", "with"] : ["without"])(
       "loses no call in restarts %s epmd",
       SLOW,
