@@ -14,7 +14,7 @@ import { writeTable } from "./table.mjs";
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** The benchmarks whose bridge does not run on this Node.js. */
 const RUNTIMES = { capacity: "the standalone binary" };
-/** These need a newer Elixir than Debian's, and `http` also needs libraries that are not in the repository. */
+/** These need a newer Elixir than Debian's, and `http` also needs libraries from outside the repository. */
 const ONLY_IF_NAMED = ["http", "workers"];
 const given = process.argv.slice(2);
 const at = given.findIndex((one) => one.startsWith("--"));

@@ -37,22 +37,15 @@ it("the reference page describes each option fully, or points to a place that do
     linesOf(strategy)
       .find((line) => line.startsWith(`- \`${option}\`: `))
       ?.slice(option.length + 6);
-  const sentences = (text = "") => (text === "" ? [] : text.split(/(?<=\.) /));
-  const DEFAULT = /^(Required\.|Default: )/;
-  const read = (strategy: string, option: string): string[] => {
-    if (entry(strategy, option) !== undefined) return sentences(entry(strategy, option));
-    const pointer = new RegExp(`^- As \\[(.+?)\\].*? \`${option}\`(?: \\((.+?\\.)\\))?(,|$)`);
-    const [, other, differs] = linesOf(strategy).flatMap((line) => pointer.exec(line) ?? []);
-    const own = sentences(differs);
-    const replaced = (one: string) => DEFAULT.test(one) && own.some((mine) => DEFAULT.test(mine));
-    const taken = sentences(entry(other!, option)).filter(
-      (one) => !one.startsWith("Also `") && !replaced(one),
-    );
-    return [...taken, ...own.filter((one) => one !== "Default: none.")];
-  };
+  const sharedWith = (strategy: string, option: string) =>
+    linesOf(strategy)
+      .filter((line) => line.startsWith("It shares ") && line.includes(`\`${option}\``))
+      .map((line) => / with \[(.+?)\]/.exec(line)![1]!);
+  const read = (strategy: string, option: string) =>
+    [strategy, ...sharedWith(strategy, option)].flatMap((place) => entry(place, option) ?? []);
   for (const { name: strategy, options } of STRATEGY_FACTS)
     for (const { name, description } of options)
-      expect(read(strategy, name).sort(), `${strategy}.${name}`).toEqual(sentences(description).sort());
+      expect(read(strategy, name), `${strategy}.${name}`).toEqual([description]);
 });
 
 describe("the JSON schema for editors", () => {
