@@ -22,7 +22,7 @@ const [names, options] = at < 0 ? [given, []] : [given.slice(0, at), given.slice
 
 const parts = [`${root}docs/reference/performance.md`, `${root}bench/results.md`].flatMap((page) =>
   Array.from(
-    readFileSync(page, "utf8").matchAll(/<!-- node bench\/(\w+)\.mjs(.*?) -->/g),
+    readFileSync(page, "utf8").matchAll(/<!-- node bench\/([\w-]+)\.mjs(.*?) -->/g),
     ([marker, name, own]) => ({ page, marker, name, own: own.split(" ").filter(Boolean) }),
   ),
 );
