@@ -1,6 +1,5 @@
 import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
-import { limitsOf } from "@isthmus/core/internal";
 import { IsthmusError } from "@isthmus/wire";
 import { type ObjectShape, requireShape } from "@isthmus/wire/internal";
 
@@ -29,9 +28,7 @@ export function withCheckedTimeout<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(given: Options): Options {
   // Every call comes here, so the usual options are not copied.
-  const options = hasDeclaredTypes(given)
-    ? given
-    : requireShape({ ...given, ...limitsOf(given) }, CALL_SHAPE);
+  const options = hasDeclaredTypes(given) ? given : requireShape(given, CALL_SHAPE);
   const { timeoutMs = 0, signal } = options;
   if (signal !== undefined) allowManyListeners(signal);
   return timeoutMs > MAX_TIMER_MS ? { ...options, timeoutMs: Number.POSITIVE_INFINITY } : options;

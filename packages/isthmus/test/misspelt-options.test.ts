@@ -79,19 +79,25 @@ describe("the libraries count null and false as left out", () => {
     expect(await client.node.call({ name: "echo", node: server.name }, 7, options)).toBe(7);
   });
 
-  it.each([null, false, "", Number.NaN])("in the limits of a call or a receive: %o", async (empty) => {
-    await using server = await node({ listen: { host: "127.0.0.1" } });
+  it.each([null, false, "", Number.NaN])("in core's limits of a call or a receive: %o", async (empty) => {
+    await using server = await node({ listen: false });
     server.serve("echo", { call: (request) => sleep(20, request) });
-    const resolver = staticResolver({ [server.name]: { port: server.port } });
-    await using client = await connect(server.name, { cookie: "c", resolver });
 
     const limits = { timeoutMs: empty, signal: empty };
     const process = server.spawn();
     const received = process.receive(limits);
-    expect(await client.server("echo", limits).call(7)).toBe(7);
     expect(await server.call("echo", 7, limits)).toBe(7);
     server.send(process.pid, 7);
     expect(await received).toBe(7);
+  });
+
+  it.each(["", Number.NaN])("but the client refuses a timeout of %o", async (timeoutMs) => {
+    await using server = await node({ listen: { host: "127.0.0.1" } });
+    const resolver = staticResolver({ [server.name]: { port: server.port } });
+    await using client = await connect(server.name, { cookie: "c", resolver });
+
+    const call = async () => await client.server("echo", { timeoutMs }).call(7);
+    await expect(call()).rejects.toMatchObject({ code: "OPTION_INVALID" });
   });
 
   it.each([null, false])("in the options of epmd's server and client: %s", async (empty) => {
