@@ -57,7 +57,7 @@ const PLAIN_SHAPES = {
   /** Any value whose truthiness means what it says. */
   flag: { name: "true or false", read: readFlag },
   function: { name: "a function", read: readFunction },
-  /** A function that can refuse something. `false` may be meant to refuse everything, so it is an error. */
+  /** A callback such as `admit`. `false` is an error, because its author may mean "admit nobody". */
   guard: { name: "a function", read: readFunction },
   /** A function that is called with the program's own options as `this`. */
   method: { name: "a function", read: readFunction },

@@ -1,4 +1,4 @@
-// The metrics that export what the views conclude, so that the alerts need not judge again.
+// Exports the problems that `isthmus status` finds as metrics, so that the alerts agree with it.
 
 import type { BridgeStatus } from "@isthmus/bridge";
 import { isAboutSpeed, isSerious, keyOf, routeNodes } from "../../console/words.js";

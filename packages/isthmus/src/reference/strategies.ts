@@ -35,7 +35,6 @@ export interface OptionFact {
 }
 
 const quoted = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(", ");
-const LIST = new Intl.ListFormat("en-GB");
 
 function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFact {
   const shape = schema as unknown as Shape;
@@ -98,7 +97,8 @@ export function strategyKeys(): readonly KeyFact[] {
 
 /** Generates the reference page. An option that several strategies share is described only once. */
 export function strategiesPage(): string {
-  /** For each entry that the page already has, the strategy under which it stands. */
+  const list = new Intl.ListFormat("en-GB");
+  /** Maps the text of each option to the first strategy that describes it. */
   const described = new Map<string, string>();
   const chapters = STRATEGY_FACTS.map(({ name, modules, options }) => {
     const own: string[] = [];
@@ -118,7 +118,7 @@ export function strategiesPage(): string {
       ...Array.from(
         shared,
         ([strategy, names]) =>
-          `It shares ${LIST.format(names.map((one) => `\`${one}\``))} with [${strategy}](#${strategy}).`,
+          `It shares ${list.format(names.map((one) => `\`${one}\``))} with [${strategy}](#${strategy}).`,
       ),
     ];
     return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
