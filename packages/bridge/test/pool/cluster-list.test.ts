@@ -85,7 +85,7 @@ function scene() {
       .members(ORDERS)
       .map(({ node }) => node.text)
       .sort();
-  return { join, settle, listed };
+  return { join, settle, listed, answers };
 }
 
 it("equal bridges are both listed, and know each other", async () => {
@@ -105,6 +105,20 @@ it("equal bridges are both listed, and know each other", async () => {
     listedOn: 1,
     seats: 0,
   });
+});
+
+it("a listed bridge counts only once the node has it among its hidden nodes, however late", async () => {
+  const { join, settle, answers } = scene();
+  const { nodes } = answers;
+  answers.nodes = () => [atom("a@h")];
+  const a = join("a@h", [orders(0)]);
+  join("b@h", [orders(0)]);
+  await settle();
+  expect(a.list.status().others).toEqual([]);
+
+  answers.nodes = nodes;
+  await settle();
+  expect(a.list.status().others).toEqual(["b@h"]);
 });
 
 it("a worse bridge leaves the list to a better one, and returns when that one has gone", async () => {
