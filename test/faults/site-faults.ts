@@ -13,7 +13,7 @@ import {
 } from "./faults.ts";
 import type { Sides } from "./sides.ts";
 import { TRUNK_PORT } from "./two-sites.ts";
-import { cut, cutFor, mend, resetAtRandom, resetNoMore } from "./wire.ts";
+import { cut, cutFor, mend, resetAtRandomFor } from "./wire.ts";
 
 /** Longer than the keep-alive time, and shorter than the grace time. */
 const SHORT_CUT_SECONDS = 2.5;
@@ -21,6 +21,11 @@ const SHORT_CUT_SECONDS = 2.5;
 const BREAKS = 120;
 /** Of so many packets one breaks it. */
 const BREAK_EVERY = 30;
+/**
+ * The breaks also hit the attempts to reconnect, and the wait doubles after each failure. A streak of bad luck
+ * could outlast the grace time, so the wire is left alone after this long, until calls get through again.
+ */
+const BREAKING_SECONDS = 2;
 
 // the bridges are started in the order b, a
 const B = 0;
@@ -63,12 +68,12 @@ export const SHORT_SITE_FAULTS = {
       resumed(sides, async () => {
         const before = resumptions(sides);
         const [host] = ends(sides);
-        await resetAtRandom(host, TRUNK_PORT, BREAK_EVERY);
-        try {
-          await until(() => resumptions(sides) >= before + BREAKS, `it broke ${BREAKS} times`, 150_000);
-        } finally {
-          await resetNoMore(host);
-        }
+        const breakForAWhile = async (): Promise<boolean> => {
+          await resetAtRandomFor(host, TRUNK_PORT, BREAK_EVERY, BREAKING_SECONDS);
+          await sides.progressed();
+          return resumptions(sides) >= before + BREAKS;
+        };
+        await until(breakForAWhile, `it broke ${BREAKS} times`, 150_000);
       }),
   },
   pausedA: shortlyPausedBridge(A, "the dialing bridge"),

@@ -48,15 +48,16 @@ export function mend(host: NetworkHost, others: readonly NetworkHost[]): Promise
 }
 
 /**
- * Of so many packets that a host sends to a port one, by chance, does not get there: its connection is reset,
- * and the other end notices it when it sends something.
+ * For so many seconds, drops one in `packets` of the packets that a host sends to a port, chosen at random.
+ * That resets its connection, and the other end notices it when it sends something.
  */
-export async function resetAtRandom(host: NetworkHost, port: number, packets: number): Promise<void> {
+export async function resetAtRandomFor(
+  host: NetworkHost,
+  port: number,
+  packets: number,
+  seconds: number,
+): Promise<void> {
   const rule = `tcp dport ${port} numgen random mod ${packets} == 0 reject with tcp reset`;
-  await host.run("nft", [...table(RESETS), `add rule inet ${RESETS} out ${rule}`].join("; "));
-}
-
-/** Ends {@link resetAtRandom}. */
-export async function resetNoMore(host: NetworkHost): Promise<void> {
-  await host.run("nft", ending(RESETS));
+  const rules = [...table(RESETS), `add rule inet ${RESETS} out ${rule}`].join("; ");
+  await host.run("sh", "-c", `nft '${rules}' && sleep ${seconds} && nft '${ending(RESETS)}'`);
 }
