@@ -7,15 +7,17 @@ import { releasedFile } from "../support/released-command.ts";
 import { ServiceScene, served } from "./service-scene.ts";
 
 const BRIDGES = ["a", "b", "c"];
-const [SENT, ANSWERED, FAILED] = [1, 2, 3];
+const [SENT, ANSWERED] = [1, 2];
 
 /** Makes 100 calls a second. Their ids begin with `firstId`, so that the shops' calls can be told apart. */
-const callers = (firstId: number) => `counts = :atomics.new(3, [])
+const callers = (firstId: number) => `counts = :atomics.new(2, [])
 :persistent_term.put(:counts, counts)
 call = fn ->
   id = ${firstId} + :atomics.add_get(counts, ${SENT}, 1)
-  result = Isthmus.Pool.try_call(:service_probe, :plain, [id, {:sleep, 100}], 60_000)
-  :atomics.add(counts, if(result == {:ok, :ok}, do: ${ANSWERED}, else: ${FAILED}), 1)
+  case Isthmus.Pool.try_call(:service_probe, :plain, [id, {:sleep, 100}], 60_000) do
+    {:ok, :ok} -> :atomics.add(counts, ${ANSWERED}, 1)
+    failure -> :persistent_term.put(:failure, failure)
+  end
 end
 spawn(fn ->
   :timer.send_interval(10, :call)
@@ -48,7 +50,13 @@ it.each(["0.8.0", "0.10.0"] as const)(
       ],
     };
     const bridges = {};
-    for (const name of BRIDGES) bridges[name] = await scene.bridge(name, config, earlier);
+    const logs = [];
+    const startBridge = async (name, release) => {
+      const bridge = await scene.bridge(name, config, release);
+      bridges[name] = bridge;
+      logs.push(() => `${name} with the release ${release} printed:\n${bridge.output}`);
+    };
+    for (const name of BRIDGES) await startBridge(name, earlier);
     for (const [at, shop] of shops.entries()) {
       await served(shop, "plain", BRIDGES.length);
       await elixir(shop, callers(at * 1_000_000));
@@ -58,13 +66,14 @@ it.each(["0.8.0", "0.10.0"] as const)(
       for (const name of BRIDGES) {
         bridges[name].signal("SIGTERM");
         await bridges[name].ended;
-        bridges[name] = await scene.bridge(name, config, release);
+        await startBridge(name, release);
 
         for (const shop of shops) {
           await served(shop, "plain", BRIDGES.length);
           const before = await countOf(shop, ANSWERED);
           await expect.poll(() => countOf(shop, ANSWERED)).toBeGreaterThan(before + 50);
-          expect(await countOf(shop, FAILED)).toBe(0);
+          const failure = await elixir(shop, ":persistent_term.get(:failure, nil)");
+          expect(failure, logs.map((log) => log()).join("\n")).toBe("nil");
         }
       }
 
