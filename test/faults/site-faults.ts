@@ -22,8 +22,8 @@ const BREAKS = 120;
 /** Of so many packets one breaks it. */
 const BREAK_EVERY = 30;
 /**
- * The breaks also hit the attempts to reconnect, and the wait doubles after each failure. A streak of bad luck
- * could outlast the grace time, so the wire is left alone after this long, until calls get through again.
+ * The breaks also hit the attempts to reconnect, and the wait doubles after each failure. A long streak could
+ * outlast the grace time, so the wire is left alone after this long, until calls get through again.
  */
 const BREAKING_SECONDS = 2;
 
