@@ -24,8 +24,8 @@ spawn(fn ->
   Stream.repeatedly(fn -> receive do: (:call -> spawn(call)) end) |> Stream.run()
 end)`;
 
-const countOf = async (shop, kind) =>
-  Number(await elixir(shop, `:atomics.get(:persistent_term.get(:counts), ${kind})`));
+const answered = async (shop) =>
+  Number(await elixir(shop, `:atomics.get(:persistent_term.get(:counts), ${ANSWERED})`));
 
 it.each(["0.8.0", "0.10.0"] as const)(
   "no call of either Mix package fails or runs twice while a pool rolls from %s and back",
@@ -70,8 +70,8 @@ it.each(["0.8.0", "0.10.0"] as const)(
 
         for (const shop of shops) {
           await served(shop, "plain", BRIDGES.length);
-          const before = await countOf(shop, ANSWERED);
-          await expect.poll(() => countOf(shop, ANSWERED)).toBeGreaterThan(before + 50);
+          const before = await answered(shop);
+          await expect.poll(() => answered(shop)).toBeGreaterThan(before + 50);
           const failure = await elixir(shop, ":persistent_term.get(:failure, nil)");
           expect(failure, logs.map((log) => log()).join("\n")).toBe("nil");
         }

@@ -21,6 +21,10 @@ const deaf = (others: readonly NetworkHost[]): string =>
   );
 const ending = (name: string): string => `delete table inet ${name}`;
 
+/** Applies a table's rules for `seconds`. One shell also removes them, so a busy test cannot delay that. */
+const applyFor = (host: NetworkHost, name: string, rules: string, seconds: number): Promise<unknown> =>
+  host.run("sh", "-c", `nft '${rules}' && sleep ${seconds} && nft '${ending(name)}'`);
+
 /** Runs `command` on both ends of the way between a host and others. */
 async function onBothEnds(
   host: NetworkHost,
@@ -37,9 +41,7 @@ export function cut(host: NetworkHost, others: readonly NetworkHost[]): Promise<
 
 /** The same for so many seconds, whatever else the machine has to do meanwhile. */
 export function cutFor(host: NetworkHost, others: readonly NetworkHost[], seconds: number): Promise<void> {
-  return onBothEnds(host, others, (end, far) =>
-    end.run("sh", "-c", `nft '${deaf(far)}' && sleep ${seconds} && nft '${ending(CUT)}'`),
-  );
+  return onBothEnds(host, others, (end, far) => applyFor(end, CUT, deaf(far), seconds));
 }
 
 /** Ends {@link cut}. */
@@ -48,8 +50,8 @@ export function mend(host: NetworkHost, others: readonly NetworkHost[]): Promise
 }
 
 /**
- * For so many seconds, drops one in `packets` of the packets that a host sends to a port, chosen at random.
- * That resets its connection, and the other end notices it when it sends something.
+ * Resets a host's connections to a port at random, on average once every `packets` packets, for `seconds`.
+ * The other end notices a reset only when it sends something.
  */
 export async function resetAtRandomFor(
   host: NetworkHost,
@@ -59,5 +61,5 @@ export async function resetAtRandomFor(
 ): Promise<void> {
   const rule = `tcp dport ${port} numgen random mod ${packets} == 0 reject with tcp reset`;
   const rules = [...table(RESETS), `add rule inet ${RESETS} out ${rule}`].join("; ");
-  await host.run("sh", "-c", `nft '${rules}' && sleep ${seconds} && nft '${ending(RESETS)}'`);
+  await applyFor(host, RESETS, rules, seconds);
 }
