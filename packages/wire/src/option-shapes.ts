@@ -57,7 +57,10 @@ const PLAIN_SHAPES = {
   /** Any value whose truthiness means what it says. */
   flag: { name: "true or false", read: readFlag },
   function: { name: "a function", read: readFunction },
-  /** A callback such as `admit`. `false` is an error, because its author may mean "admit nobody". */
+  /**
+   * A callback that decides what is allowed, such as a trunk's `admit`. Passing `false` is an error, because
+   * the user may mean "allow nothing", whereas leaving the callback out allows everything.
+   */
   guard: { name: "a function", read: readFunction },
   /** A function that is called with the program's own options as `this`. */
   method: { name: "a function", read: readFunction },

@@ -1,4 +1,4 @@
-// Exports the problems that `isthmus status` finds as metrics, so that the alerts agree with it.
+// Turns the problems that `isthmus status` reports into metrics, so that alerts report the same problems.
 
 import type { BridgeStatus } from "@isthmus/bridge";
 import { isAboutSpeed, isSerious, keyOf, routeNodes } from "../../console/words.js";
