@@ -58,6 +58,7 @@ export class LostNodes {
     const reason = code === "CONNECTION_CLOSED" ? ofSocket : (REASONS[code] ?? "error");
     this.totals[reason]++;
 
+    this.#forgetOld();
     const losses = this.#nodes.get(node)?.losses ?? [];
     if (losses.push({ at: this.#clock.now(), reason, isDiscovered }) > MAX_LOSSES) losses.shift();
     this.#nodes.delete(node);
@@ -67,13 +68,17 @@ export class LostNodes {
 
   /** The nodes that were lost in the last hour. */
   recent(): ReadonlyMap<string, LostNode> {
+    this.#forgetOld();
+    return this.#nodes;
+  }
+
+  #forgetOld(): void {
     const now = this.#clock.now();
     for (const [node, { losses }] of this.#nodes) {
       const first = losses.findIndex(({ at }) => now - at < REMEMBER_MS);
       if (first < 0) this.#nodes.delete(node);
       else losses.splice(0, first);
     }
-    return this.#nodes;
   }
 
   /** Peers that come and go must not displace the cluster's own nodes. */

@@ -38,3 +38,13 @@ it("stays bounded, and does not let clients displace a discovered node", () => {
   expect(lost.recent().get("a@h")?.losses).toHaveLength(999);
   expect(lost.totals.closed).toBe(4000);
 });
+
+it("makes room by itself after an hour, even if nobody asks for the status", () => {
+  const clock = new FakeClock();
+  const lost = new LostNodes(clock);
+  for (let i = 0; i < 100; i++) lost.add(`app${i}@host`, CLOSED, true);
+  clock.advance(3_600_000);
+  lost.add("client@host", CLOSED, false);
+
+  expect([...lost.recent().keys()]).toEqual(["client@host"]);
+});
