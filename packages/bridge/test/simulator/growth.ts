@@ -37,6 +37,8 @@ export function worldOf(kind: string): World {
   return Object.assign(new World(topology), { oversizedShare: 0 });
 }
 
+const RECORDS_OF_CODE = /^system \/ (WeakArrayList|ProtectedFixedArray|SharedFunctionInfoWrapper)$/;
+
 /**
  * The bytes that each kind of object takes on the heap. The engine keeps compiling for days, so its code and
  * its own records of that code are left out.
@@ -52,7 +54,7 @@ function sizesByKind(): Map<string, number> {
   const sizes = new Map<string, number>();
   for (let at = 0; at < nodes.length; at += fields.length) {
     const [type, name] = [types[0][nodes[at + typeAt]], strings[nodes[at + nameAt]]];
-    if (type === "code" || name === "system / WeakArrayList") continue;
+    if (type === "code" || RECORDS_OF_CODE.test(name)) continue;
     const kind = type === "object" ? name : type;
     sizes.set(kind, (sizes.get(kind) ?? 0) + nodes[at + sizeAt]);
   }
@@ -94,6 +96,7 @@ export async function measureGrowth(world: World, hours: number): Promise<string
       for (const worker of workers) worker.forget();
       for (const list of [history.sent, history.relations, history.broadcasts, history.trace])
         list.length = 0;
+      history.monitored.clear();
     }
     return sizesByKind();
   };
