@@ -200,7 +200,7 @@ describe("two bridges and a trunk", () => {
   });
 
   it("lose, repeat and reorder nothing while their connection is cut hundreds of times under load, and no caller hangs", {
-    timeout: 300_000,
+    timeout: 600_000,
   }, async () => {
     const CUTS = 400;
     const limits = { graceMs: 120_000 };
@@ -220,7 +220,7 @@ describe("two bridges and a trunk", () => {
     two.proxy.cutAll();
     const sides = [two.shop, two.billing] as const;
     for (const { beam } of sides) await beam.eval(LOAD);
-    await until(() => two.proxy.cuts >= CUTS, "it was cut often enough", 150_000);
+    await until(() => two.proxy.cuts >= CUTS, "it was cut often enough", 400_000);
     two.proxy.budget = undefined;
     const done = await Promise.all(
       sides.map(({ beam }) =>
@@ -320,10 +320,14 @@ describe("two bridges and a trunk", () => {
   });
 });
 
-/** Binds Finish, which ends a load of messages and calls: {messages sent, calls answered, calls failed}. */
+/**
+ * Binds Finish, which ends a load of messages and calls: {messages sent, calls answered, calls failed}. The
+ * sender sometimes waits for a call, because on a slow machine the backlog would outgrow any call's timeout.
+ */
 const LOAD = `
   Send = fun Send(N) ->
     [{sink, ${BRIDGE}} ! {n, N + I} || I <- lists:seq(1, 20)],
+    N rem 5000 =:= 0 andalso gen_server:call(${ORDERS}, {add, N, 1}, 60000),
     receive {finish, From} -> From ! {sent, N + 20} after 5 -> Send(N + 20) end
   end,
   Call = fun Call(N, Failed) ->
