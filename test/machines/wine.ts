@@ -16,7 +16,9 @@ export interface WindowsProcess {
 /** Runs a script on Linux that must succeed. */
 export async function linux(folder: string, script: string, variables: Variables = {}): Promise<string> {
   const args = ["-ec", `cd "$1"\n${script}`, "bash", folder];
-  const run = await OwnedProcess.start("bash", "bash", args, variables);
+  // npm may need the machine's own certificate authorities for its registry.
+  const { NODE_EXTRA_CA_CERTS = "" } = process.env;
+  const run = await OwnedProcess.start("bash", "bash", args, { NODE_EXTRA_CA_CERTS, ...variables });
   expect((await run.exited).code, run.output).toBe(0);
   return run.output;
 }
