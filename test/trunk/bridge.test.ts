@@ -321,8 +321,9 @@ describe("two bridges and a trunk", () => {
 });
 
 /**
- * Binds Finish, which ends a load of messages and calls: {messages sent, calls answered, calls failed}. The
- * sender sometimes waits for a call, because on a slow machine the backlog would outgrow any call's timeout.
+ * Binds Finish, which ends a load of messages and calls: {messages sent, calls answered, calls failed}.
+ * After every 5,000 messages, the sender makes a call and waits for its answer. On a slow machine, the
+ * messages would otherwise pile up until the calls behind them time out.
  */
 const LOAD = `
   Send = fun Send(N) ->
