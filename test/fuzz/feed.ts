@@ -47,8 +47,11 @@ const CLASSES = ["info", "call", "cast", "reply", "system", "io", "exit", "spawn
 const WINDOW = 2048;
 const BATCH = 128;
 const BATCH_BYTES = 1 << 20;
-/** How long a judge may be silent. What is wrong may leave the bridge waiting for the rest of a frame. */
-const PATIENCE_MS = { right: 20_000, rough: 500 };
+/**
+ * How long a judge may be silent. On a busy machine, its first answer can take half a minute. What is wrong
+ * may leave the bridge waiting for the rest of a frame.
+ */
+const PATIENCE_MS = { right: 120_000, rough: 500 };
 const MARK_LOST = "takes its mark with it";
 const CLOSES = "closes the connection of its sender";
 const SILENT = "the judge does not answer any more";
