@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, expect, it, vi } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { atom, type ClientEvents, type Gap, isTemporary } from "../src/index.ts";
 
@@ -25,6 +25,38 @@ it("a subscription waits for an application that is still being compiled, but no
   await expect(misspelled.next()).rejects.toMatchObject({ code: "PUBSUB_MISSING" });
   await shop.close();
 });
+
+it.each([
+  ["a subscription", {}, false],
+  ["a subscription that is awaited", {}, true],
+  ["a relay", { subscriptions: "relay" }, false],
+] as const)(
+  "%s finds a server that starts while the node is asked about its start",
+  async (_, options, awaits) => {
+    nodes = await ElixirNodes.start();
+    await nodes.node(SHOP, script);
+    const shop = await nodes.connect(SHOP, options);
+    const late = atom("Elixir.Late");
+    const { erpc } = shop.node.processes;
+    const call = erpc.call.bind(erpc);
+    let started: Promise<unknown> | undefined;
+    vi.spyOn(erpc, "call").mockImplementation(async (node, module, name, ...rest) => {
+      if (name === "get_status") {
+        started ??= call(node, "Elixir.Phoenix.PubSub", "start", [late, 1]);
+        await started;
+      }
+      return call(node, module, name, ...rest);
+    });
+
+    const events = shop.subscribe("Late", "orders");
+    const first = events.next();
+    if (!awaits) await expect.poll(() => started).toBeDefined();
+    await events.ready();
+    await shop.call("Phoenix.PubSub", "broadcast", [late, "orders", "opened"]);
+    expect(await first).toEqual({ done: false, value: "opened" });
+    await shop.close();
+  },
+);
 
 it("clients get different names even if each connects to a different node first", async () => {
   nodes = await ElixirNodes.start();

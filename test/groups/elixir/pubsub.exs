@@ -10,7 +10,7 @@ defmodule Phoenix.PubSub do
   end
 
   def start(name, pool_size) do
-    {:ok, _} = :pg.start(Phoenix.PubSub)
+    unless Process.whereis(Phoenix.PubSub), do: {:ok, _} = :pg.start(Phoenix.PubSub)
     {:ok, supervisor} = Supervisor.start_link([{Registry, keys: :duplicate, name: name}], strategy: :one_for_one)
     Process.unlink(supervisor)
     for worker <- workers(name, pool_size), do: {:ok, _} = GenServer.start(Acted.Worker, {name, worker}, name: worker)
