@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type HiddenNode, type Process, startNode } from "@isthmus/core";
 import {
+  type Atom,
   atom,
   compareTermsExact,
   decode,
@@ -177,6 +178,30 @@ eachOtp("pg with a BEAM", ({ otp, release }) => {
     await late.connect(beam.node);
     await expect.poll(() => text(scope.members(A)), SOON).toBe(text([theirs, theirs, member.pid]));
     await agree(beam, scope, A, "only here");
+  });
+
+  it("a scope gets our members although we have missed its question", async () => {
+    pg.close();
+    // A pool's scopes do not see a node for a moment after it has reconnected.
+    let isSeen = true;
+    const view = {
+      name: node.name,
+      processes: { spawn: node.processes.spawn.bind(node.processes) },
+      nodes: () => node.nodes(),
+      connection: (peer: Atom) => (isSeen ? node.connection(peer) : undefined),
+      onNodeEvent: node.onNodeEvent.bind(node),
+    };
+    pg = startPg(view, { discoverIntervalMs: 50 });
+    isSeen = false;
+    await node.processes.erpc.call(beam.node, "sys", "get_status", [atom("pg")]);
+    expect(pg.nodes()).toEqual([]);
+
+    isSeen = true;
+    const member = node.spawn();
+    pg.join(A, member);
+    await agree(beam, pg, A);
+    pg.leave(A, member);
+    await agree(beam, pg, A);
   });
 
   it("a scope that starts after the connection is found", async () => {
