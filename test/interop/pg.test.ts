@@ -2,7 +2,6 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type HiddenNode, type Process, startNode } from "@isthmus/core";
 import {
-  type Atom,
   atom,
   compareTermsExact,
   decode,
@@ -16,6 +15,7 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { nodeView } from "../../packages/bridge/src/pool/node-view.ts";
 import { type PgEvent, type PgScope, startPg, startPhoenixPubSub } from "../../packages/core/src/pg/index.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
@@ -184,13 +184,7 @@ eachOtp("pg with a BEAM", ({ otp, release }) => {
     pg.close();
     // A pool's scopes do not see a node for a moment after it has reconnected.
     let isSeen = true;
-    const view = {
-      name: node.name,
-      processes: { spawn: node.processes.spawn.bind(node.processes) },
-      nodes: () => node.nodes(),
-      connection: (peer: Atom) => (isSeen ? node.connection(peer) : undefined),
-      onNodeEvent: node.onNodeEvent.bind(node),
-    };
+    const view = nodeView(node, () => isSeen);
     pg = startPg(view, { discoverIntervalMs: 50 });
     isSeen = false;
     await node.processes.erpc.call(beam.node, "sys", "get_status", [atom("pg")]);
