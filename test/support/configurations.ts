@@ -39,7 +39,7 @@ function clustersOf(text: string): string {
 function complete(text: string, place: string): Example[] {
   const has = (key: string): boolean => new RegExp(`^${key}:`, "m").test(text);
   const isForKubernetes = has("apiVersion") || has("env") || has("replicas");
-  if (isForKubernetes) return [];
+  if (isForKubernetes || text.startsWith("# alertmanager.yml\n")) return [];
   if (text.startsWith(ADDITION)) return [{ place, kind: "run", text: withAddition(STARTER, text) }];
   if (has("strategy"))
     return [{ place, kind: "form", text: `${NODE}topologies:\n  x:\n${text.replace(/^/gm, "    ")}` }];
