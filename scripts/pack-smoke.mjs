@@ -261,6 +261,8 @@ module.exports = async () => {
 require("isthmus/client");
 test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
   writeFileSync(join(app, "program.test.js"), test);
+  // These timers are already fake when the packages are loaded, as with `fakeTimers.enableGlobally`.
+  writeFileSync(join(app, "fake-timers.test.js"), `jest.useFakeTimers();\n${test}`);
   await check("Jest", [tool("jest", "bin", "jest.js")]);
 
   writeFileSync(join(app, "program.ts"), 'import call from "./call.cjs";\nvoid call().then(console.log);\n');

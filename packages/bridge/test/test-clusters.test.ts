@@ -2,6 +2,7 @@
 import { performance } from "node:perf_hooks";
 import { atom } from "@isthmus/etf";
 import { afterEach, expect, it, vi } from "vitest";
+import { useJestTimers } from "../../../test/support/jest-timers.ts";
 import { startTestClusters } from "../src/testing/index.ts";
 
 const NODES = ["billing1@billing", "billing2@billing"];
@@ -20,7 +21,6 @@ const phasesIn = (clusters) =>
   NODES.map((name) => clusters.bridge.router("billing").health.phases.of(atom(name)));
 
 afterEach(() => {
-  vi.useRealTimers();
   vi.restoreAllMocks();
 });
 
@@ -40,7 +40,7 @@ it("knows every node's boot phase, wherever a busy machine pauses the start", as
 });
 
 it("knows the phase of a node that starts again, also under fake timers", async () => {
-  vi.useFakeTimers();
+  useJestTimers();
   await using clusters = await start();
   await clusters.node("billing1").close();
   await clusters.start(NODES[0]);

@@ -1,12 +1,14 @@
 import { performance } from "node:perf_hooks";
+import { connect } from "@isthmus/client";
 import { PHOENIX_PUBSUB_SCOPE, startPg, startPhoenixPubSub } from "@isthmus/core";
+import { TestCluster } from "@isthmus/core/testing";
 import { discoverNodes } from "@isthmus/strategies";
 import { TURN_MS } from "@isthmus/wire/internal";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, expect, it, vi } from "vitest";
+import { useJestTimers } from "../../../test/support/jest-timers.ts";
 import { startFake } from "./cluster.ts";
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+beforeEach(useJestTimers);
 
 async function scene() {
   const { fake, open } = await startFake();
@@ -75,6 +77,17 @@ it("ends a drain at its timeout", async () => {
 
   await client.drain(20);
   expect(await outcome).toBe("NODE_CLOSED");
+});
+
+it("connects through a strategy", async () => {
+  await using cluster = new TestCluster();
+  const fake = await cluster.start("fake");
+  fake.serve("quick", { call: () => 42 });
+  const { cookie, resolver } = cluster.options;
+  const strategy = { start: ({ report }) => report({ ok: true, nodes: [fake.name] }), async stop() {} };
+
+  await using client = await connect(strategy, { cookie, resolver });
+  expect(await client.server("quick").call("get")).toBe(42);
 });
 
 it("lets a test advance a strategy's timers", async () => {

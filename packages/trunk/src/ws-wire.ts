@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { realTime } from "@isthmus/wire/internal";
 import type { WebSocket } from "ws";
 import { trunkError } from "./errors.ts";
 import { MAX_MESSAGE_BYTES } from "./protocol.ts";
@@ -58,7 +59,7 @@ export class WebSocketWire implements Wire {
     // only once.
     if (message.length === MAX_MESSAGE_BYTES && socket?.writableCorked === 0) {
       socket.cork();
-      process.nextTick(() => socket.uncork());
+      realTime.nextTick(() => socket.uncork());
     }
     this.#webSocket.send(message);
   }

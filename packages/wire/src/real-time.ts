@@ -1,5 +1,12 @@
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { runInThisContext } from "node:vm";
+
+/**
+ * The global object of Node.js itself. Jest loads a test and its packages with another one, whose timers can
+ * already be fake when this file is loaded.
+ */
+const host: typeof globalThis = runInThisContext("globalThis");
 
 /**
  * Timers and a wall clock that an application's fake timers do not affect. Sockets run in real time, so a
@@ -15,5 +22,7 @@ export const realTime = {
   setImmediate,
   sleep,
   nextTurn,
-  wallClock: Date.now,
+  nextTick: host.process.nextTick,
+  queueMicrotask: host.queueMicrotask.bind(host),
+  wallClock: host.Date.now,
 };

@@ -5,6 +5,7 @@
 // (`node-watcher.ts`).
 
 import type { Clock, Timer } from "@isthmus/wire";
+import { realTime } from "@isthmus/wire/internal";
 
 /** A poll that returns a promise is skipped until that promise has settled. */
 export type Poll = () => Promise<void> | void;
@@ -46,7 +47,7 @@ export class Rounds {
 
   /** Runs a task at the end of the current round, or as a microtask if no round is running. */
   afterwards(task: () => void): void {
-    if (this.#afterwards.push(task) === 1) queueMicrotask(this.#finish);
+    if (this.#afterwards.push(task) === 1) realTime.queueMicrotask(this.#finish);
   }
 
   readonly #finish = (): void => {

@@ -1,4 +1,5 @@
 import { atom } from "@isthmus/etf";
+import { realTime } from "@isthmus/wire/internal";
 import type { Connection } from "../net/connection.ts";
 import type { RemoteCalls } from "./erpc.ts";
 
@@ -28,7 +29,7 @@ export function learnRelease(connection: Connection, calls: RemoteCalls): void {
   if (!connection.isBeam) return;
   signals.onWholeMessage = () => {
     // Wait until the current signal has been written.
-    queueMicrotask(() => {
+    realTime.queueMicrotask(() => {
       calls
         .call(peer, "erlang", "system_info", [atom("version")])
         .then((version) => {

@@ -1,6 +1,7 @@
 // Waking an idle CPU core can take longer than handling a message. With `ISTHMUS_BUSY_WAIT=on`, the event
 // loop polls for the next message for a moment before it sleeps, as a BEAM's schedulers do (`+sbwt`).
 import { performance } from "node:perf_hooks";
+import { realTime } from "@isthmus/wire/internal";
 
 /** How long to keep polling after the last chunk, in milliseconds. */
 const POLL_MS = 0.2;
@@ -18,10 +19,10 @@ export function stayAwake(): void {
   last = performance.now();
   if (isPolling) return;
   isPolling = true;
-  setImmediate(poll);
+  realTime.setImmediate(poll);
 }
 
 function poll(): void {
   isPolling = performance.now() - last < POLL_MS;
-  if (isPolling) setImmediate(poll);
+  if (isPolling) realTime.setImmediate(poll);
 }

@@ -1,4 +1,4 @@
-import { detached, nextTurn } from "@isthmus/wire/internal";
+import { detached, nextTurn, realTime } from "@isthmus/wire/internal";
 
 /** The maximum number of signals that are delivered in one turn of the event loop. */
 const BATCH = 1000;
@@ -24,7 +24,7 @@ export class LocalLoop {
     this.#queue.push(signal);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    process.nextTick(this.#drain);
+    realTime.nextTick(this.#drain);
   }
 
   #run(): void {

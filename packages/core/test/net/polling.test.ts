@@ -1,4 +1,5 @@
 import { HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
+import { realTime } from "@isthmus/wire/internal";
 import { afterEach, expect, it, vi } from "vitest";
 import { TermBody } from "../../src/channel/index.ts";
 import { connectedPair, leftPid, rightPid } from "../support.ts";
@@ -15,7 +16,7 @@ afterEach(() => {
 async function pollsAfterMessage(): Promise<[number, number]> {
   let now = performance.now();
   vi.spyOn(performance, "now").mockImplementation(() => now);
-  const immediate = vi.spyOn(globalThis, "setImmediate");
+  const immediate = vi.spyOn(realTime, "setImmediate");
   const polled = (): number => immediate.mock.calls.filter(([run]) => run.name === "poll").length;
   const { left, seenRight } = connectedPair(HIDDEN_PASS_THROUGH);
   left.signals.send(leftPid(1), rightPid(2), new TermBody().of(1));

@@ -1,5 +1,5 @@
 import { backoffDelay, type Clock, type Logger, type Timer } from "@isthmus/wire";
-import { catching, guardedClock } from "@isthmus/wire/internal";
+import { catching, guardedClock, realTime } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { Discovery, Strategy } from "../strategy.ts";
 import { checkedDiscovery, stopStrategy } from "../strategy-guards.ts";
@@ -30,7 +30,6 @@ export class DiscoveryRun {
   readonly #options: DiscoveryRunOptions;
   #strategy: Strategy;
   #abort = new AbortController();
-  readonly #firstStart: NodeJS.Immediate;
   /** Whether the strategy's `start` was called. */
   #started = false;
   #draining = false;
@@ -42,7 +41,7 @@ export class DiscoveryRun {
     this.#options = options;
     this.#strategy = options.strategy;
     // Start in a later turn of the event loop, so that the caller can add listeners first.
-    this.#firstStart = setImmediate(() => this.#start());
+    realTime.setImmediate(() => this.#start());
   }
 
   refresh(): void {
@@ -129,7 +128,6 @@ export class DiscoveryRun {
   }
 
   async #stop(): Promise<void> {
-    clearImmediate(this.#firstStart);
     this.#restart?.cancel();
     const started = this.#started;
     this.#started = false;
