@@ -9,7 +9,7 @@ import { atom, fromTerm, stringKeys, struct, toTerm, tuple } from "../src/index.
 import { startFake } from "./cluster.ts";
 
 const logging = () => ({ ...silentLogger, error: vi.fn(), warn: vi.fn() });
-const stacks = (logger) => logger.error.mock.calls.map(([{ error }]) => error.stack);
+const stacks = (logger) => logger.error.mock.calls.map(([{ err }]) => err.stack);
 const here = expect.stringContaining("failures.test.ts");
 
 it("listeners that throw or reject are logged, and neither the connection nor other listeners notice", async () => {

@@ -94,7 +94,7 @@ describe("calls", () => {
       expect(await elixir(`Worker.call(Plain, {:${name}, 1})`)).toBe(`exit {:unknown_request, :${name}}`);
     expect(await elixir(`Worker.call(Plain, "echo")`)).toBe("exit :unknown_request");
     expect(await elixir("Worker.call(Plain, :broken)")).toMatch(/^exit {:js_error, "Cannot read/);
-    expect(logger.error.mock.lastCall[0].error.stack).toContain("worker.debian.real.test.ts");
+    expect(logger.error.mock.lastCall[0].err.stack).toContain("worker.debian.real.test.ts");
     expect(await elixir("Worker.call(Plain, :odd)")).toContain("Cannot convert a symbol");
     expect(await elixir("Worker.call(Plain, :rows)")).toContain("Isthmus.Worker.stream");
     expect(await elixir("Worker.call(Plain, :nothing)")).toBe("nil");

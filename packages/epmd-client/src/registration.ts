@@ -211,7 +211,7 @@ class KeptRegistration implements Registration {
     } else {
       this.#wait(0);
     }
-    this.#logger.warn({ name: this.name, error }, "epmd registration lost");
+    this.#logger.warn({ name: this.name, err: error }, "epmd registration lost");
     this.#notify({ type: "lost", error });
   }
 
@@ -240,7 +240,7 @@ class KeptRegistration implements Registration {
       if (abort.signal.aborted) return;
       if (!isIsthmusError(error)) throw error;
       this.#wait(attempt + 1);
-      this.#logger.debug({ name: this.name, attempt, error }, "epmd registration failed");
+      this.#logger.debug({ name: this.name, attempt, err: error }, "epmd registration failed");
       this.#notify({ type: "retry-failed", error, attempt });
       return;
     }

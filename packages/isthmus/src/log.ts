@@ -36,6 +36,8 @@ export function createLogger(options: LogOptions): Logger {
       level: options.level,
       base: null,
       timestamp: stdTimeFunctions.isoTime,
+      // `withoutSecrets` has already expanded the error, and pino would change the copy's type to `Object`.
+      serializers: { err: (err: unknown) => err },
       formatters: {
         level: (level) => ({ level }),
         log: (fields) => withoutSecrets(fields, 0) as Record<string, unknown>,
@@ -51,7 +53,10 @@ export function createLogger(options: LogOptions): Logger {
  */
 export function readable(line: string, colour: boolean): string {
   const entry = JSON.parse(line) as Record<string, unknown>;
-  const { level, time, msg, err, ...fields } = entry;
+  const { level, time, msg, err, ...others } = entry;
+  const stack = typeof err === "object" && err !== null && "stack" in err ? String(err.stack) : undefined;
+  // A program can throw any value, and only an error has a stack.
+  const fields = err === undefined || stack !== undefined ? others : { ...others, err };
   const paint = (text: string, code: number): string => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
   const parts = [
     paint(clockTime(String(time)), DIM),
@@ -61,7 +66,6 @@ export function readable(line: string, colour: boolean): string {
       ([key, value]) => `${paint(`${key}=`, DIM)}${key === "reason" ? indented(value) : shown(value)}`,
     ),
   ];
-  const stack = typeof err === "object" && err !== null && "stack" in err ? String(err.stack) : undefined;
   const end = stack === undefined ? "" : `\n${stack.split("\n").map(printable).join("\n")}`;
   return `${parts.join(" ")}${end}\n`;
 }

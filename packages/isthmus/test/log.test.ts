@@ -52,6 +52,7 @@ describe("the log in JSON", () => {
     );
     expect(JSON.parse(lines[0]!)).toMatchObject({
       err: {
+        type: "IsthmusError",
         code: "NO_CONNECTION",
         context: { node: "a@h" },
         message: expect.stringMatching(/^No way\..*no route to host/),
@@ -108,6 +109,10 @@ describe("the readable log", () => {
     ).toBe(
       `${local} warn  node disconnected cluster=shop n=3 ok=false empty="" two="two words" map={"a":1}\n`,
     );
+  });
+
+  it("shows a thrown value that is not an error", () => {
+    expect(readable(line({ err: "busy" }), false)).toBe(`${local} warn  node disconnected err=busy\n`);
   });
 
   it("ends with the stack of an error", () => {

@@ -5,7 +5,10 @@ import type { Clock } from "./clock.ts";
 /** Logs one line at a particular level. */
 export type LogMethod = (fields: Readonly<Record<string, unknown>>, message: string) => void;
 
-/** The logger interface of all Isthmus packages. You can pass a pino logger as it is. */
+/**
+ * The logger interface of all Isthmus packages. You can pass a pino logger as it is. A thrown error is in the
+ * field `err`, which is the only one that pino expands.
+ */
 export interface Logger {
   readonly debug: LogMethod;
   readonly info: LogMethod;
@@ -50,7 +53,7 @@ export function guarded<T>(logger: Logger, event: string, run: () => T): T | und
 
 /** Logs the failure of a callback for which {@link guarded} is not enough. */
 export function logListenerFailure(logger: Logger, event: string, error: unknown): void {
-  logger.error({ event, error }, "listener failed");
+  logger.error({ event, err: error }, "listener failed");
 }
 
 /** Log lines are counted in periods of this length. */

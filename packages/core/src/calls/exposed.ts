@@ -79,7 +79,7 @@ export class Exposed {
     if (run === undefined) return { class: "error", reason: UNDEF, stack: [tuple(module, name, args, [])] };
     const failed = (error: unknown): Outcome => {
       if (!isIsthmusError(error) || error.code !== "RAISED")
-        this.#logger.error({ function: key, error }, "exposed function failed");
+        this.#logger.error({ function: key, err: error }, "exposed function failed");
       const raised = raisedBy(error);
       return raised.class === "error"
         ? { class: "error", reason: raised.reason, stack: [tuple(module, name, args.length, [])] }

@@ -54,7 +54,7 @@ export class IncomingSpawn {
     try {
       process = this.#runtime.spawn({ onMessage: () => undefined, groupLeader });
     } catch (error) {
-      this.#runtime.context.logger.warn({ from: describe(from), error }, "spawn request refused");
+      this.#runtime.context.logger.warn({ from: describe(from), err: error }, "spawn request refused");
       outbound.spawnReply(
         ref,
         from,

@@ -38,7 +38,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
     try {
       worker = runtime.spawn({ onMessage: () => undefined });
     } catch (error) {
-      context.logger.warn({ from: REX.text, error }, "spawn request refused");
+      context.logger.warn({ from: REX.text, err: error }, "spawn request refused");
       return;
     }
     const finish = (outcome: Outcome): void => {

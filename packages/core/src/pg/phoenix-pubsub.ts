@@ -225,7 +225,7 @@ export class PhoenixPubSub implements Disposable {
         () => listener(broadcast),
         (error) =>
           this.#logger.error(
-            { server: this.#group.text, topic: broadcast.topic, error },
+            { server: this.#group.text, topic: broadcast.topic, err: error },
             "PubSub listener failed",
           ),
       );

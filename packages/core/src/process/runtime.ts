@@ -110,7 +110,7 @@ export class Runtime implements ProcessHost {
     this.#limits = limits;
     this.#reader = new TermReader({ ...TERM_LIMITS, ...limits.terms });
     this.registry = new Registry(context, limits.maxProcesses);
-    this.loop = new LocalLoop((error) => context.logger.error({ error }, "local signal failed"));
+    this.loop = new LocalLoop((error) => context.logger.error({ err: error }, "local signal failed"));
     this.outbound = new Outbound({
       context,
       loop: this.loop,
