@@ -1,5 +1,6 @@
 # Exports process groups between two clusters, and gives billing's nodes mirrors in the shop.
 # Not strict, because these clusters trust each other and send plain messages to pids.
+boundary: standard
 clusters:
   shop:
     node: bridge@127.0.0.1

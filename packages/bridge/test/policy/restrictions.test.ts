@@ -33,7 +33,7 @@ describe("with an untrusted cluster", () => {
     pubSub(OUT),
     {
       groups: [
-        { ...IN, groups: ["{room,*}"] },
+        { ...IN, scope: "isthmus_workers", groups: ["{room,*}"] },
         { ...OUT, groups: ["workers"] },
       ],
     },

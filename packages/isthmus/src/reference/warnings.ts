@@ -10,7 +10,7 @@ export const WARNINGS: Readonly<Record<WarningName, string>> = {
     "A cluster may broadcast on topics that you probably did not mean, such as those that log users out.",
   certificate_dates: "A certificate or its CA has expired, expires soon, or is not valid yet.",
   default_cookie:
-    "A cookie has a default value, so anyone who knows that value can connect while the variable is empty.",
+    "A cookie, or a site's, a person's or gossip's secret, has a default value. Anyone who knows that value can use it while the variable is empty.",
   exit: "An entry allows `exit`, which lets the other cluster kill processes.",
   full_trust: "Each of two clusters can run any code in the other.",
   funs: "An entry lets funs cross. A process that calls such a fun runs the sender's code.",
@@ -19,7 +19,8 @@ export const WARNINGS: Readonly<Record<WarningName, string>> = {
   grpc_port: "`tracing.otlp` seems to name a collector's gRPC port, but the bridge sends OTLP over HTTP.",
   ignored_variable: "An environment variable has a value that cannot be used, so it is ignored.",
   io: "A rule allows `io`, which lets the other cluster run any code.",
-  log_mode: "The boundary or the policy only logs what it would deny.",
+  log_mode:
+    "The policy only logs what it would deny, or `boundary: log` leaves an untrusted cluster unrestricted.",
   logout_topics:
     "An untrusted cluster can log your users out, or an entry lacks the dispatcher that logouts need.",
   misread: "A value is probably not read as you meant it, such as a list that is written as one string.",
@@ -27,6 +28,8 @@ export const WARNINGS: Readonly<Record<WarningName, string>> = {
   name_pattern:
     "Under `strict`, a pattern of names can also export a process that runs functions for plain data, such as an `Agent`.",
   narrow_rule: "An `allow` rule looks like a restriction, but a route still allows what the rule leaves out.",
+  no_boundary:
+    "The file lets something cross and has no `boundary`, so the bridge guards only against accidents. To accept this, write `boundary: standard`.",
   no_discovery: "A calling cluster of a pool has no `discovery`, so its nodes never learn of the bridges.",
   no_effect: "A key, route or rule has no effect, for example because an earlier rule always matches first.",
   open_admin_port: "Other machines can reach the admin port, which has no login.",
@@ -45,9 +48,9 @@ export const WARNINGS: Readonly<Record<WarningName, string>> = {
     "An untrusted cluster may send an atom that can name code, or that OTP gives a special meaning.",
   shared_cookie:
     "Two clusters have the same cookie, so their nodes can connect to each other and bypass the bridge.",
-  shared_secret: "Two sites have the same secret, so each can pose as the other.",
+  shared_secret: "Two sites have the same secret, so one can pose as the other.",
   shared_trunk:
-    "All bridges of a pool would dial the same bridge at another site, and keep ending each other's session.",
+    "All bridges of a pool would dial the same bridge at another site, and keep ending each other's session. Any variable ends this warning, so make sure that no two bridges get the same value, even on different machines.",
   short_cookie: "A cookie is short enough to be guessed.",
   spawn: "A rule allows `spawn`, which lets the other cluster run any code.",
   supervisor: "A route seems to export a supervisor, which cannot be asked to start or stop its children.",
@@ -57,9 +60,9 @@ export const WARNINGS: Readonly<Record<WarningName, string>> = {
   unencrypted: "A connection between sites, or from a laptop, is not encrypted.",
   unknown_node: "A route names a node that is not among the hosts of its `to` cluster.",
   untrusted_server:
-    "An untrusted cluster can call a server, and can stop the node by crashing that server repeatedly.",
+    "An untrusted cluster can reach a server by its name, its group or its pid, and can stop the node by crashing that server repeatedly.",
   unusable_node_name:
     "A BEAM would refuse the bridge's node name, or all bridges of a pool would have the same name.",
   unverified_node_names:
-    "A rule depends on node names, but without TLS and `check_names`, anyone with the cookie can use any name.",
+    "A rule depends on the names of the sending nodes, which anyone with the cookie can choose. TLS with `check_names` proves only the host.",
 };

@@ -57,7 +57,11 @@ describe("a configuration", () => {
     expect(files).toEqual([file]);
     expect(strategies.get("shop")).toEqual(new Map());
     expect(addresses).toEqual(new Map());
-    expect(warnings.map(({ key }) => key)).toEqual(["clusters.shop.cookie", "clusters.billing.cookie"]);
+    expect(warnings.map(({ key }) => key)).toEqual([
+      "boundary",
+      "clusters.shop.cookie",
+      "clusters.billing.cookie",
+    ]);
     expect(rest).toEqual({
       certificates: [],
       mirrors: [],

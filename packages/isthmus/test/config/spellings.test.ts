@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
 
-const CLUSTERS = `clusters:
+const CLUSTERS = `boundary: standard
+clusters:
   shop: { node: bridge@10.0.0.5, cookie: Xhd7dhJ3kd9Q }
   billing: { node: billing_bridge@10.0.0.5, cookie: Kd82hdUz73hw }
 `;

@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { parseConfig } from "../../src/config/config.ts";
 
-const CLUSTERS = `clusters:
+const CLUSTERS = `accept_warnings: no_boundary
+clusters:
   shop: { node: bridge@10.0.0.5, cookie: "\${SHOP}" }
   partner: { node: partner_bridge@10.0.0.5, cookie: "\${PARTNER}" }
 `;

@@ -11,10 +11,13 @@ const SAFE = `clusters:
 `;
 const env = { SHOP: "Xhd7dhJ3kd9Q", BILLING: "Kd82hdUz73hw", TRUNK: "0123456789abcdef0" };
 
+/** It comes last, so that the other lines keep their numbers. */
+const STANDARD = "\nboundary: standard\n";
+
 const shown = ({ warnings }: BridgeConfig): string[] =>
   warnings.map(({ line, key, message }) => `${line} ${key} ${message}`);
 const warningsOf = async (more: string, clusters = SAFE): Promise<string[]> =>
-  shown(await parseConfig(clusters + more, { file: "isthmus.yaml", env }));
+  shown(await parseConfig(clusters + more + STANDARD, { file: "isthmus.yaml", env }));
 
 /** A rule that allows a name needs a route or a mirror to have any effect. */
 const withMirrors = (text: string): string =>
@@ -22,7 +25,7 @@ const withMirrors = (text: string): string =>
 
 describe("accept_warnings", () => {
   const pair = (more: string) => `{ clusters: [shop, billing], trust: full${more} }`;
-  const load = (more: string) => parseConfig(SAFE + more, { file: "isthmus.yaml", env });
+  const load = (more: string) => parseConfig(SAFE + more + STANDARD, { file: "isthmus.yaml", env });
 
   it("accepts one warning for one entry", async () => {
     const route = (name: string, more = "") =>
@@ -103,7 +106,7 @@ admin: {}
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'wss://b.example', secret: &one 0123456789abcdef0 }, c: { connect: 'wss://c.example', secret: *one } } }",
-      "trunk.sites.c.secret is also the secret of b, so each of the two sites can pose as the other.",
+      "trunk.sites.c.secret is also the secret of b, so one of the two sites can pose as the other.",
     ],
   ])("causes a warning with its line: %s", async (text, warning) => {
     expect(await warningsOf(withMirrors(text))).toEqual([expect.stringContaining(`4 ${warning}`)]);
@@ -236,7 +239,7 @@ admin: {}
     try {
       const written = SAFE.replace('"${BILLING}"', "s3cret-for-billing");
       expect(await load(written, 0o644)).toEqual([
-        `3 clusters.billing.cookie is a secret, but every user can read this file. Run: chmod 600 ${file}`,
+        `3 clusters.billing.cookie is a secret, but every user can read this file. Move the secret into a variable or a file of its own. Or, if Isthmus runs as this file's owner, run: chmod 600 ${file}`,
       ]);
       expect(await load(written, 0o640)).toEqual([]);
       const address = `trunk: { site: a, sites: { b: { connect: "wss://b.example/x", secret: "\${TRUNK}" } } }\n`;
@@ -276,7 +279,7 @@ describe("a probable mistake", () => {
   it("is a rule that denies everything that a route allows; the summary shows it", async () => {
     const route = "routes: [{ from: shop, to: billing, name: orders, node: b@10.0.0.7 }]\n";
     const parse = (rule: string) =>
-      parseConfig(`${SAFE}${route}policy: [${rule}]\n`, { file: "isthmus.yaml", env });
+      parseConfig(`${SAFE}${route}policy: [${rule}]${STANDARD}`, { file: "isthmus.yaml", env });
     const denied = await parse("{ id: closed, action: deny, to: billing }");
     expect(shown(denied)).toEqual([
       "4 routes[0] allows nothing: closed denies it, and rules come before routes. Remove the route or the rule.",

@@ -1,0 +1,37 @@
+// Warns about a default for a secret that lets its holder in. The default is in the repository, and a variable
+// that is missing in production would make it the real secret. A default for a password that we present to
+// another service lets nobody in here, so it gets no warning.
+import type { OptionPath } from "@isthmus/wire";
+import { isMadeOfDefaults } from "./variables.ts";
+
+/** The places of those secrets in isthmus.yaml and form.yaml. A `*` stands for any name or index. */
+const LISTED_COOKIE = "clusters.*.cookie.*";
+const SINGLE_SECRETS = ["clusters.*.cookie", "node.cookie", "trunk.sites.*.secret", "people.allow.*.secret"];
+
+/**
+ * Returns the warning for the value at `path`, if it needs one.
+ * @param writtenAt looks up another value of the file
+ */
+export function defaultSecretWarning(
+  written: string,
+  path: OptionPath,
+  writtenAt: (path: OptionPath) => string | undefined,
+): string | undefined {
+  const isListed = isAt(path, LISTED_COOKIE) && typeof path.at(-1) === "number";
+  const isGossip =
+    isAt(path.slice(-2), "config.secret") &&
+    /gossip/i.test(writtenAt([...path.slice(0, -2), "strategy"]) ?? "");
+  const admitsPeers = isListed || isGossip || SINGLE_SECRETS.some((place) => isAt(path, place));
+  if (!admitsPeers || !isMadeOfDefaults(written)) return undefined;
+
+  const danger = isGossip ? "announce nodes" : "connect";
+  const advice = isListed
+    ? 'Write "${NAME:-}", which skips the entry instead.'
+    : "Write ${NAME} without a default, so that a missing variable is an error.";
+  return `has a default, so anyone who knows that default can ${danger} while the variable is empty. ${advice}`;
+}
+
+function isAt(path: OptionPath, place: string): boolean {
+  const keys = place.split(".");
+  return keys.length === path.length && keys.every((key, i) => key === "*" || key === path[i]);
+}
