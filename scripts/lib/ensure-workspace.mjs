@@ -31,9 +31,13 @@ export async function ensureInstalled() {
   writeFileSync(stamp, `${wanted}\n`);
 }
 
-/** Compiles the packages that changed. @returns {Promise<boolean>} whether they compile */
-export function build() {
-  return quietStep("Compiling the packages", process.execPath, tsc("-b"), { cwd: root });
+/**
+ * Compiles the packages that changed.
+ * @param {import("./causes.mjs").Failure[]} [failures] gets the compiler's errors
+ * @returns {Promise<boolean>} whether they compile
+ */
+export function build(failures) {
+  return quietStep("Compiling the packages", process.execPath, tsc("-b"), { cwd: root, failures });
 }
 
 /** Arguments that make Node.js run the workspace's TypeScript compiler. */

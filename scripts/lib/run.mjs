@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { causeIn } from "./causes.mjs";
 import { stopWithNpm } from "./follow-npm.mjs";
 
 const passedSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
@@ -66,16 +67,19 @@ function withoutBatchFile(command) {
 
 /**
  * Runs a program and prints one line with `title` and the time it took. The program's output is shown only if
- * it fails.
+ * it fails. A failure is then also added to the array `failures`, if the options have one.
  * @returns {Promise<boolean>} whether it succeeded
  */
-export async function quietStep(title, command, args, options = {}) {
+export async function quietStep(title, command, args, { failures, ...options } = {}) {
   const started = performance.now();
   process.stdout.write(`${title} ... `);
   const { status, output } = await run(command, args, { ...options, quiet: true });
   console.log(`${status === 0 ? "done" : `FAILED (status ${status})`}, ${secondsSince(started)}`);
-  if (status !== 0) console.log(output.trimEnd());
-  return status === 0;
+  if (status === 0) return true;
+
+  console.log(output.trimEnd());
+  failures?.push({ name: title, reason: causeIn(output) });
+  return false;
 }
 
 /** A failure that is explained by its message alone: no stack is printed. */

@@ -19,31 +19,39 @@ const TYPED = {
   "case %{id: 7} do %{id: id} when id > 1 -> id * 1001; _ -> :none end": "7007",
 };
 
+/**
+ * Builds the release with that `erl` before the tests of a suite.
+ * @returns a function that gives its folder
+ */
+function releaseWith(erl: string): () => string {
+  let project: string;
+  beforeAll(async () => {
+    vi.stubEnv("PATH", `${dirname(erl)}${delimiter}${PATH}`);
+    project = mkdtempSync(join(tmpdir(), "isthmus-shells-"));
+    await buildRelease(project);
+  }, 120_000);
+  afterAll(() => {
+    vi.unstubAllEnvs();
+    rmSync(project, { recursive: true, force: true });
+  });
+  return () => project;
+}
+
 describeNetwork("remote shells", () => {
   eachOtp(
     "IEx",
     ({ otp, erl }) => {
-      let project: string;
-      beforeAll(async () => {
-        vi.stubEnv("PATH", `${dirname(erl)}${delimiter}${PATH}`);
-        project = mkdtempSync(join(tmpdir(), "isthmus-shells-"));
-        await buildRelease(project);
-      }, 120_000);
-      afterAll(() => {
-        vi.unstubAllEnvs();
-        rmSync(project, { recursive: true, force: true });
-      });
-
+      const project = releaseWith(erl);
       const names = otp === 27 ? "short" : "long";
       it(
         `completes, is recorded, and ends with its node or its session, with ${names} names`,
         { timeout: 240_000 },
         () =>
-          onMachines(project, async (machines) => {
+          onMachines(project(), async (machines) => {
             const { web1, pay1: laptop } = machines;
             const prod = await startProduction(machines, names);
             const [first, second] = prod.nodes as [string, string];
-            const script = join(project, "_build/prod/rel/shop/bin/shop");
+            const script = join(project(), "_build/prod/rel/shop/bin/shop");
 
             const shell = await prod.terminal(laptop, "alice", `-- ${IEX}`);
             // Only production has this module, so the laptop cannot complete the name by itself.
@@ -96,13 +104,19 @@ describeNetwork("remote shells", () => {
             ]);
           }),
       );
+    },
+    inTurn([25, 27, 29]),
+  );
 
-      if (otp !== 29) return;
+  eachOtp(
+    "a session",
+    ({ erl }) => {
+      const project = releaseWith(erl);
       it(
         "names production's versions, reaches a node that starts later, and ends with the bridge",
         { timeout: 240_000 },
         () =>
-          onMachines(project, async (machines) => {
+          onMachines(project(), async (machines) => {
             const { web2, pay1: laptop } = machines;
             const prod = await startProduction(machines, "long");
             const older = `exec env PATH=${PATH} erl -name old@127.0.0.1 -noshell -eval 'net_adm:ping(list_to_atom("{node}"))'`;
@@ -147,6 +161,6 @@ describeNetwork("remote shells", () => {
           }),
       );
     },
-    inTurn([25, 27, 29]),
+    [29],
   );
 });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { OwnedProcess } from "../support/owned-process.ts";
 import type { Otp } from "../support/peers.ts";
 
@@ -24,8 +24,7 @@ export async function shell(otp: Otp, home: string, script: string, variables = 
     ERL_FLAGS: "+sbwt none +sbwtdcpu none +sbwtdio none",
     ...variables,
   });
-  expect((await run.exited).code, run.output).toBe(0);
-  return run.output;
+  return run.succeeded();
 }
 
 /** Commands that make `~/isthmus` a git repository with the working copy of the Mix package. */

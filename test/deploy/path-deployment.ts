@@ -41,9 +41,7 @@ export function printed(page: PathPage, part: string): string {
 }
 
 export async function outputOf(starting: Promise<OwnedProcess>): Promise<string> {
-  const started = await starting;
-  expect((await started.exited).code, `${started.title}\n${started.output}`).toBe(0);
-  return started.output;
+  return (await starting).succeeded();
 }
 
 /** Runs commands that must succeed, in one shell on the user's machine. */

@@ -3,10 +3,27 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
-import { availableRows, inTurn, requireOtp } from "../support/peers.ts";
+import { availableRows, inTurn, needsOtp, type OtpRelease } from "../support/peers.ts";
 import { startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 const B1 = "'b1@127.0.0.1'";
+
+const startTrusting = (otpA: OtpRelease, otpB: OtpRelease): Promise<TwoClusters> =>
+  startTwoClusters({ otpA, otpB, routes: [], bridge: { pairs: [{ clusters: ["a", "b"], trust: "full" }] } });
+
+const mirrorIsUp = ({ a }: TwoClusters): Promise<void> =>
+  until(async () => (await a.eval(`net_adm:ping(${B1})`)) === "pong", "b1 has its mirror");
+
+it("under full trust, the priority messages of OTP 28 and newer come first", async (context) => {
+  needsOtp(context, 29);
+  const clusters = await startTrusting(29, 29);
+  context.onTestFinished(() => clusters.stop());
+  await mirrorIsUp(clusters);
+  const code = `S = self(), Q = spawn(${B1}, fun() -> S ! {alias, alias([priority])}, receive go -> ok end, receive A -> S ! {first, A} end end),
+    receive {alias, L} -> ok end, [Q ! {ordinary, I} || I <- lists:seq(1, 5)], erlang:send(L, urgent, [priority]), timer:sleep(200), Q ! go,
+    receive {first, F} -> F after 5000 -> lost end`;
+  expect(await clusters.a.eval(code)).toBe("urgent");
+});
 
 /** All that distribution can do, asked of the mirror of b1: what it is between two nodes of one cluster. */
 describe.each(
@@ -26,16 +43,9 @@ describe.each(
     b = await clusters.add("b", "b1", [...sync, ...args]);
   };
   beforeAll(async () => {
-    clusters = await startTwoClusters({
-      otpA,
-      otpB,
-      routes: [],
-      bridge: {
-        pairs: [{ clusters: ["a", "b"], trust: "full" }],
-      },
-    });
+    clusters = await startTrusting(otpA, otpB);
     ({ b } = clusters);
-    await until(async () => (await clusters.a.eval(`net_adm:ping(${B1})`)) === "pong", "b1 has its mirror");
+    await mirrorIsUp(clusters);
   });
   afterAll(() => clusters?.stop());
 
@@ -70,13 +80,6 @@ describe.each(
   it("a link ends both processes", async () => {
     const code = `W = spawn(${B1}, timer, sleep, [infinity]), M3 = monitor(process, W), spawn(fun() -> link(W), exit(boom) end), receive {'DOWN', M3, _, _, R3} -> R3 after 5000 -> lost end`;
     expect(await clusters.a.eval(code)).toBe("boom");
-  });
-
-  it.skipIf(requireOtp(otpB).release < 28)("priority messages of OTP 28 and newer come first", async () => {
-    const code = `S4 = self(), Q4 = spawn(${B1}, fun() -> S4 ! {alias, alias([priority])}, receive go -> ok end, receive A4 -> S4 ! {first, A4} end end),
-      receive {alias, L4} -> ok end, [Q4 ! {ordinary, I4} || I4 <- lists:seq(1, 5)], erlang:send(L4, urgent, [priority]), timer:sleep(200), Q4 ! go,
-      receive {first, F4} -> F4 after 5000 -> lost end`;
-    expect(await clusters.a.eval(code)).toBe("urgent");
   });
 
   it("a node that waits for the bridge reaches the others with its first signal, and is known by its name", async () => {

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { causeIn } from "../../scripts/lib/causes.mjs";
 import { ENVIRONMENT, owned } from "./tidy.ts";
 
 /** How a process ended. */
@@ -62,6 +63,19 @@ export class OwnedProcess {
   /** The last MiB of the process's stdout and stderr. */
   get output(): string {
     return this.#output;
+  }
+
+  /**
+   * Waits for the process to exit with the status 0.
+   * @returns its output
+   * @throws an error whose message starts with the cause, such as the name of a failed ExUnit test
+   */
+  async succeeded(): Promise<string> {
+    const { code, signal } = await this.exited;
+    if (code === 0) return this.output;
+
+    const ending = `${this.title} ended with ${signal ?? `status ${code}`}`;
+    throw new Error(`${causeIn(this.output)}\n\n${ending}. Its whole output was:\n${this.output}`);
   }
 
   signal(signal: NodeJS.Signals): void {

@@ -62,7 +62,8 @@ export function availableRows<const Row extends readonly (OtpRelease | string)[]
 
 /**
  * Takes the releases, or the rows with releases, on which a test only repeats itself. The nightly run uses
- * all of them. `--all` and a named file use one whose releases are installed, which the commit chooses.
+ * all of them. `--all` and a named file use one whose releases are installed, which `ISTHMUS_ROTATION`
+ * chooses. A test that needs one release must not be among them.
  */
 export function inTurn<const Variant extends OtpRelease | readonly (OtpRelease | string)[]>(
   variants: readonly Variant[],
