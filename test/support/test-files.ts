@@ -9,15 +9,24 @@ import { root } from "../../scripts/lib/root.mjs";
  */
 const NEEDS_OWN_PROCESS = /vi\.mock\(|second-guard-off|memoryUsage\(\)[.;]|liveHeap\(\)/;
 
+const MOCKS_MODULE = /vi\.(mock|doMock|resetModules)\(|import \* as (\w+) .*vi\.spyOn\(\2,/s;
+
+const testsIn = (folder: string): string[] =>
+  readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".test.ts"))
+    .map((name) => join(folder, name));
+const testsOfPackages = (): string[] =>
+  readdirSync(join(root, "packages")).flatMap((name) => testsIn(`packages/${name}/test`));
+const isReal = (file: string): boolean => file.endsWith(".real.test.ts");
+const contains = (file: string, code: RegExp): boolean => code.test(readFileSync(join(root, file), "utf8"));
+
 /** The test files with real peers that cannot share a process with other files. */
 export function filesWithOwnProcess(): string[] {
-  const inFolder = (folder: string, ending: string): string[] =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(ending))
-      .map((name) => join(folder, name));
-  const packages = readdirSync(join(root, "packages"));
-  return [
-    ...inFolder("test", ".test.ts"),
-    ...packages.flatMap((name) => inFolder(`packages/${name}/test`, ".real.test.ts")),
-  ].filter((file) => NEEDS_OWN_PROCESS.test(readFileSync(join(root, file), "utf8")));
+  const files = [...testsIn("test"), ...testsOfPackages().filter(isReal)];
+  return files.filter((file) => contains(file, NEEDS_OWN_PROCESS));
+}
+
+/** The unit tests that mock a module or one of its exports, or load one again. */
+export function mockingUnitTests(): string[] {
+  return testsOfPackages().filter((file) => !isReal(file) && contains(file, MOCKS_MODULE));
 }
