@@ -1,5 +1,4 @@
 import type { Member } from "./member.ts";
-import { TICK_SECONDS } from "./member.ts";
 
 /** Names of the two clusters. */
 export type Side = "a" | "b";
@@ -16,7 +15,7 @@ export function ownCluster(side: Side, members: readonly Member[], address: stri
     `    listen: { host: ${address} }`,
     "    epmd: { embedded: never }",
     `    discovery: { hosts: [${own.map(({ node }) => node)}] }`,
-    `    tick_time: ${TICK_SECONDS}`,
+    `    tick_time: ${own[0]!.limits.tickSeconds}`,
   ];
 }
 

@@ -4,6 +4,7 @@ import { isNightly } from "../support/nightly.ts";
 import { type OtpRelease, peersRequired, requireOtp } from "../support/peers.ts";
 import { sumOf } from "./checker.ts";
 import { type Fault, withoutNotice } from "./faults.ts";
+import { LONG_LIMITS, SHORT_LIMITS } from "./limits.ts";
 import { type Arrangement, Sides } from "./sides.ts";
 
 /** Two releases of OTP, and the faults to test with them. */
@@ -19,6 +20,14 @@ function missing(releases: readonly OtpRelease[]): string | undefined {
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/** Divides a pair's faults into those that need short limits, and the others. */
+function byLimits([a, b, faults]: Pair) {
+  return [
+    { a, b, limits: LONG_LIMITS, faults: faults.filter((fault) => !fault.waitsForLimit) },
+    { a, b, limits: SHORT_LIMITS, faults: faults.filter((fault) => fault.waitsForLimit) },
+  ].filter((run) => run.faults.length > 0);
 }
 
 /**
@@ -37,12 +46,13 @@ export function describeFaults(title: string, arrangement: Arrangement, all: rea
       });
     }
 
-    describe.each(pairs.filter(([a, b]) => missing([a, b]) === undefined))(
-      "OTP %i and OTP %i",
-      (a, b, faults) => {
+    const runs = pairs.filter(([a, b]) => missing([a, b]) === undefined).flatMap(byLimits);
+    describe.each(runs)(
+      "OTP $a and OTP $b, with a tick time of $limits.tickSeconds s",
+      ({ a, b, limits, faults }) => {
         let sides: Sides;
         beforeAll(async () => {
-          sides = await Sides.start(a, b, arrangement);
+          sides = await Sides.start(a, b, arrangement, limits);
         });
         afterAll(() => sides?.stop());
 

@@ -1,13 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { until } from "../support/two-clusters.ts";
-import { type Member, TICK_SECONDS } from "./member.ts";
+import { SHORT_LIMITS } from "./limits.ts";
+import type { Member } from "./member.ts";
 import type { Sides } from "./sides.ts";
 import { cut, cutFor, mend } from "./wire.ts";
 
 /** A fault in two clusters under load, or in the bridge between them. It is over when `run` returns. */
 export interface Fault {
   readonly title: string;
+  /** Whether the fault is noticed only when a time limit expires, so that it needs short ones. */
+  readonly waitsForLimit?: boolean;
   run(sides: Sides): Promise<void>;
 }
 
@@ -15,7 +18,7 @@ export interface Fault {
 export const ALL_MEMBERS = ["a1", "a2", "b1", "b2"];
 
 /** Longer than any node or bridge needs to notice a silent connection: up to 1.25 tick times. */
-const LONG_MS = 1_500 * TICK_SECONDS;
+const LONG_MS = 1_500 * SHORT_LIMITS.tickSeconds;
 /** Shorter than the time after which a silent node counts as lost. */
 const SHORT_MS = 1_500;
 /** TCP asks again after 0.2, 0.6, 1.4 and 3 seconds, so a cut link is silent for longer than it is cut. */
@@ -59,6 +62,7 @@ const killedNode = (id: string, others: readonly string[]): Fault => ({
 /** A node is stopped for longer than its peers wait. */
 const pausedNode = (id: string, others: readonly string[]): Fault => ({
   title: `node ${id} is paused for longer than the tick time`,
+  waitsForLimit: true,
   async run(sides) {
     const member = sides.member(id);
     const before = await member.notices();
@@ -79,6 +83,7 @@ const cutLink = (
   before?: (sides: Sides) => Promise<void>,
 ): Fault => ({
   title: `the link between the bridge and ${id} is cut for longer than the tick time${when}`,
+  waitsForLimit: true,
   async run(sides) {
     const ends = [sides.member(id).host, [sides.bridges[0]!.host]] as const;
     await before?.(sides);
@@ -93,6 +98,7 @@ const cutLink = (
 /** A bridge is paused for longer than the tick time, and longer than the grace time of another site. */
 export const pausedBridge = (bridge = 0, name = "the bridge"): Fault => ({
   title: `${name} is paused for longer than the tick time`,
+  waitsForLimit: true,
   async run(sides) {
     await noticedBy(sides, ALL_MEMBERS, async () => {
       await sides.bridges[bridge]!.pause();

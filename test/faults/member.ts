@@ -5,15 +5,13 @@ import type { OwnedProcess } from "../support/owned-process.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
 import { until } from "../support/two-clusters.ts";
 import { Checker, sumOf, type Wrong } from "./checker.ts";
-
-/** Seconds without a sign of life after which a node or the bridge counts as lost, everywhere. */
-export const TICK_SECONDS = 4;
+import type { Limits } from "./limits.ts";
 
 /**
  * TCP_USER_TIMEOUT, as docs/reference/guarantees.md advises: a BEAM whose socket to a hidden node is full
  * waits until the socket has taken a tick before it looks whether the node is alive.
  */
-const USER_TIMEOUT = `[{raw,6,18,<<${TICK_SECONDS * 1_500}:32/native>>}]`;
+const userTimeout = ({ tickSeconds }: Limits): string => `[{raw,6,18,<<${tickSeconds * 1_500}:32/native>>}]`;
 
 /** A host with an epmd and a BEAM node `<id>@<address>` that runs `isthmus_checker`. */
 export class Member {
@@ -22,6 +20,7 @@ export class Member {
   readonly host: NetworkHost;
   readonly node: string;
   readonly checker: Checker;
+  readonly limits: Limits;
   readonly #otp: OtpRelease;
   readonly #folder: string;
   /** What the node had counted before it was killed, and was not read yet. */
@@ -32,11 +31,12 @@ export class Member {
   #paused = false;
 
   /** @param id "a1": also the end of the name under which the other cluster knows the checker */
-  constructor(id: string, host: NetworkHost, otp: OtpRelease, folder: string) {
+  constructor(id: string, host: NetworkHost, otp: OtpRelease, folder: string, limits: Limits) {
     this.id = id;
     this.cluster = id.startsWith("a") ? "a" : "b";
     this.host = host;
     this.node = `${id}@${host.address}`;
+    this.limits = limits;
     this.#otp = otp;
     this.#folder = folder;
     this.checker = new Checker(join(folder, `${id}.socket`));
@@ -74,14 +74,14 @@ export class Member {
       "false",
       "-kernel",
       "net_ticktime",
-      String(TICK_SECONDS),
+      String(this.limits.tickSeconds),
       "net_setuptime",
-      "3",
+      String(this.limits.setupSeconds),
       "-kernel",
       "inet_dist_connect_options",
-      USER_TIMEOUT,
+      userTimeout(this.limits),
       "inet_dist_listen_options",
-      USER_TIMEOUT,
+      userTimeout(this.limits),
       "+sbwt",
       "none",
       "+sbwtdcpu",

@@ -5,6 +5,7 @@ import { type Network, type NetworkHost, startNetwork } from "../support/network
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
 import { until } from "../support/two-clusters.ts";
 import { type Report, sumOf, type Wrong } from "./checker.ts";
+import type { Limits } from "./limits.ts";
 import { Member } from "./member.ts";
 import { BridgeProgram, type Program } from "./program.ts";
 
@@ -43,9 +44,14 @@ export class Sides {
   readonly #folder = mkdtempSync(join(tmpdir(), "isthmus-faults-"));
   readonly #between: Between;
 
-  static async start(otpA: OtpRelease, otpB: OtpRelease, arrangement: Arrangement): Promise<Sides> {
+  static async start(
+    otpA: OtpRelease,
+    otpB: OtpRelease,
+    arrangement: Arrangement,
+    limits: Limits,
+  ): Promise<Sides> {
     const network = await startNetwork({ hosts: 4 + arrangement.hosts });
-    const sides = new Sides(network, otpA, otpB, arrangement);
+    const sides = new Sides(network, otpA, otpB, arrangement, limits);
     try {
       await sides.#start(otpA);
       return sides;
@@ -55,10 +61,16 @@ export class Sides {
     }
   }
 
-  private constructor(network: Network, otpA: OtpRelease, otpB: OtpRelease, arrangement: Arrangement) {
+  private constructor(
+    network: Network,
+    otpA: OtpRelease,
+    otpB: OtpRelease,
+    arrangement: Arrangement,
+    limits: Limits,
+  ) {
     this.network = network;
     this.members = ["a1", "a2", "b1", "b2"].map(
-      (id, i) => new Member(id, network.hosts[i]!, i < 2 ? otpA : otpB, this.#folder),
+      (id, i) => new Member(id, network.hosts[i]!, i < 2 ? otpA : otpB, this.#folder, limits),
     );
     this.#between = arrangement.between(this.members, network.hosts.slice(4));
     this.programs = this.#between.programs ?? [];

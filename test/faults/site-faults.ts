@@ -56,6 +56,7 @@ async function resumed(sides: Sides, during: () => Promise<void>): Promise<void>
 export const SHORT_SITE_FAULTS = {
   cutWire: {
     title: "the connection between the sites is cut for less than the grace time",
+    waitsForLimit: true,
     run: (sides: Sides) =>
       resumed(sides, () => {
         const [one, other] = ends(sides);
@@ -64,6 +65,8 @@ export const SHORT_SITE_FAULTS = {
   },
   brokenWire: {
     title: "the connection between the sites breaks repeatedly, at any byte",
+    // A break during a handshake may reach only one end.
+    waitsForLimit: true,
     run: (sides: Sides) =>
       resumed(sides, async () => {
         const before = resumptions(sides);
@@ -83,6 +86,8 @@ export const SHORT_SITE_FAULTS = {
 /** Messages in the server are lost; the trunk sends them again. */
 export const RESTARTED_NATS: Fault = {
   title: "the nats-server is killed and started again",
+  // A handshake is lost if the other site has not subscribed again yet.
+  waitsForLimit: true,
   run: (sides: Sides) =>
     resumed(sides, async () => {
       await sides.programs[0]!.kill();
@@ -94,6 +99,7 @@ export const RESTARTED_NATS: Fault = {
 export const SITE_FAULTS = {
   cutWire: {
     title: "the connection between the sites is cut for longer than the grace time",
+    waitsForLimit: true,
     async run(sides: Sides) {
       const [one, other] = ends(sides);
       try {
@@ -105,7 +111,8 @@ export const SITE_FAULTS = {
   },
   pausedA: pausedBridge(A, "the dialing bridge"),
   pausedB: pausedBridge(B, "the accepting bridge"),
-  killedA: endedBridge("killed", A, "the dialing bridge"),
+  // The other site waits for the grace time.
+  killedA: { ...endedBridge("killed", A, "the dialing bridge"), waitsForLimit: true },
   replacedA: replacedBridge(A, "the dialing bridge"),
   replacedB: replacedBridge(B, "the accepting bridge"),
   stoppedA: endedBridge("shut down", A, "the dialing bridge"),

@@ -8,11 +8,6 @@ import type { Arrangement, Between } from "./sides.ts";
 /** Port of the trunk, WebSocket or NATS. */
 export const TRUNK_PORT = 8443;
 
-/**
- * Milliseconds: a silent wire is given up long before nodes count as lost, and what was under way not before
- * a wire can be there again.
- */
-const LIMITS = "{ keep_alive_ms: 400, silence_ms: 1500, handshake_ms: 1000, grace_ms: 8000 }";
 const SECRET = "the same for both of these sites";
 
 /** Lines of YAML: the bridge of one site, whose own cluster is `side`. */
@@ -63,7 +58,7 @@ export const TWO_SITES: Arrangement = {
   hosts: 2,
   between(members, hosts) {
     const { address } = hosts[1]!;
-    const known = `secret: "${SECRET}", limits: ${LIMITS}`;
+    const known = `secret: "${SECRET}", limits: ${members[0]!.limits.trunk}`;
     return twoBridges(members, hosts, {
       a: [
         "  sites:",
@@ -80,7 +75,7 @@ export const TWO_SITES_OVER_NATS: Arrangement = {
   between(members, hosts) {
     const host = hosts[2]!;
     const url = `nats://${host.address}:${TRUNK_PORT}`;
-    const known = `secret: "${SECRET}", limits: ${LIMITS}`;
+    const known = `secret: "${SECRET}", limits: ${members[0]!.limits.trunk}`;
     const nats = `  nats: { servers: ["${url}"], user: isthmus, password: of these tests }`;
     return {
       ...twoBridges(members, hosts, {

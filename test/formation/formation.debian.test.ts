@@ -23,7 +23,7 @@ afterEach(async () => {
 });
 
 /** A network with one member on each host. */
-async function members(releases: readonly OtpRelease[], tickTime = 4): Promise<Member[]> {
+async function members(releases: readonly OtpRelease[], tickTime = 60): Promise<Member[]> {
   network = await startNetwork({ hosts: releases.length });
   const all = releases.map((otp, i) => new Member(network.hosts[i]!, otp, folder, tickTime));
   for (const member of all) await member.startEpmd();
@@ -69,7 +69,8 @@ const fromSource = (host: NetworkHost, removal: string): string => `topologies:
 
 describeNetwork("isthmus form beside real BEAM nodes", () => {
   it("forms a mesh, and restores it after every fault", { timeout: 300_000 }, async () => {
-    const [a, b, c] = (await members([25, newer(), 25])) as [Member, Member, Member];
+    // Only the tick time ends the connections across the partition below.
+    const [a, b, c] = (await members([25, newer(), 25], 4)) as [Member, Member, Member];
     // a form without a BEAM waits for it
     await c.startForm(allHosts());
     await until(() => c.form.output.includes("cannot connect"), "the form waits");
@@ -193,7 +194,7 @@ describeNetwork("isthmus form beside real BEAM nodes", () => {
     "removal",
     ({ otp }) => {
       it("leaves a living node alone, and drops a dead one", async () => {
-        const [a, b, c, d] = (await members([otp, otp, otp, otp], 60)) as [Member, Member, Member, Member];
+        const [a, b, c, d] = (await members([otp, otp, otp, otp])) as [Member, Member, Member, Member];
         const named = await startSource(a.host);
         named([a, b, c, d]);
         for (const member of [a, b, c, d]) await member.startBeam();

@@ -5,6 +5,7 @@ import type { OtpRelease } from "../support/peers.ts";
 import { until } from "../support/two-clusters.ts";
 import { isMesh, Member } from "./mesh.ts";
 
+/** Short, because every trial waits for the nodes to notice a partition or a hung node. */
 const TICK_SECONDS = 4;
 
 const REPORT = /^=((?!INFO|PROGRESS)[A-Z]+ REPORT)====.*===\n((?:(?!^(?:=[A-Z]+ REPORT====|seen )).*\n?)*)/gm;

@@ -62,8 +62,7 @@ describe("the members of an exported group", () => {
 
   it("disappear with a hanging node, and return with it", async () => {
     const { a, b } = await twoClusters();
-    // With a shorter tick time, a busy machine would make the healthy node look hung too.
-    const bridge = await clusters.bridge(["a", "b"], { groups: [ORDERS] }, { tickTimeSeconds: 4 });
+    const bridge = await clusters.bridge(["a", "b"], { groups: [ORDERS] }, { tickTimeSeconds: { b: 4 } });
     await member(b, "one", "orders");
     await expect.poll(() => size(a, "orders"), SOON).toBe(1);
     await b.pause();

@@ -19,6 +19,7 @@ export interface CellOptions {
   /** TLS when given, otherwise TCP with a recorder in between. */
   readonly certificates?: Certificates | undefined;
   readonly flags?: bigint | undefined;
+  readonly tickTimeSeconds: number;
 }
 
 /** One cell of the matrix: a node of ours and a real BEAM, connected from one side. */
@@ -64,11 +65,11 @@ export class Cell {
   }
 
   async start(): Promise<void> {
-    const { epmd, dialer, certificates, flags } = this.#options;
+    const { epmd, dialer, certificates, flags, tickTimeSeconds } = this.#options;
     const shared = {
       name: this.us,
       cookie: "biscuit",
-      tickTimeSeconds: 4,
+      tickTimeSeconds,
       setupTimeoutMs: 60_000,
       processes: { io: { write: (text: string) => void this.printed.push(text) } },
       ...(flags === undefined ? {} : { flags }),

@@ -7,7 +7,7 @@ import { type Certificates, makeCertificates } from "../support/beam-certificate
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import type { Otp } from "../support/otp.ts";
 import { eachOtp } from "../support/peers.ts";
-import { Cell, type Dialer, until } from "./cell.ts";
+import { Cell, type CellOptions, type Dialer, until } from "./cell.ts";
 import { Coverage } from "./coverage.ts";
 import { calls } from "./scenarios/calls.ts";
 import { messages } from "./scenarios/messages.ts";
@@ -15,7 +15,9 @@ import { nodes } from "./scenarios/nodes.ts";
 import { relations } from "./scenarios/relations.ts";
 import { traces } from "./scenarios/traces.ts";
 
-/** Longer than the tick time of both ends. */
+const TICK_SECONDS = 60;
+const IDLE_TICK_SECONDS = 4;
+/** Longer than the tick time of the idle connections. */
 const IDLE_MS = 6500;
 const scenarios = [...messages, ...relations, ...calls, ...traces, ...nodes];
 
@@ -29,7 +31,8 @@ const TRANSPORTS = ["TCP", "TLS"] as const;
 type Transport = (typeof TRANSPORTS)[number];
 
 /**
- * One BEAM, for all cells of its release and transport; and connections that say nothing while the others do.
+ * One BEAM for all cells of its release and transport. The connections that stay idle meanwhile have a BEAM
+ * of their own, because only they need a short tick time.
  */
 class Lab {
   readonly otp: Otp;
@@ -39,6 +42,7 @@ class Lab {
   #idleSince = 0;
   #epmd: Epmd | undefined;
   #beam: Beam | undefined;
+  #idleBeam: Beam | undefined;
 
   constructor(otp: Otp, transport: Transport) {
     this.otp = otp;
@@ -46,12 +50,11 @@ class Lab {
   }
 
   async start(): Promise<void> {
-    const { otp, release } = this.otp;
-    this.#epmd = await startEpmd({ otp });
-    const args = ["-kernel", "net_ticktime", "4", ...(this.transport === "TLS" ? certificates.erl : [])];
-    const name = `beam_${this.transport.toLowerCase()}_${release}@127.0.0.1`;
-    this.#beam = await startBeam({ name, cookie: "biscuit", epmdPort: this.#epmd.port, otp, args });
-    this.#idle = [this.cell("idle", "we"), this.cell("idle", "they")];
+    this.#epmd = await startEpmd({ otp: this.otp.otp });
+    this.#beam = await this.#startBeam("beam", TICK_SECONDS);
+    this.#idleBeam = await this.#startBeam("idle", IDLE_TICK_SECONDS);
+    const idle = { beam: this.#idleBeam, tickTimeSeconds: IDLE_TICK_SECONDS };
+    this.#idle = [this.cell("idle", "we", idle), this.cell("idle", "they", idle)];
     for (const cell of this.#idle) {
       await cell.start();
       await cell.connect();
@@ -59,20 +62,30 @@ class Lab {
     this.#idleSince = Date.now();
   }
 
+  #startBeam(role: string, tickSeconds: number): Promise<Beam> {
+    const { otp, release } = this.otp;
+    const tls = this.transport === "TLS" ? certificates.erl : [];
+    const args = ["-kernel", "net_ticktime", String(tickSeconds), ...tls];
+    const name = `${role}_${this.transport.toLowerCase()}_${release}@127.0.0.1`;
+    return startBeam({ name, cookie: "biscuit", epmdPort: this.#epmd!.port, otp, args });
+  }
+
   async stop(): Promise<void> {
     for (const cell of this.#cells) await cell.stop();
     await this.#beam?.stop();
+    await this.#idleBeam?.stop();
     await this.#epmd?.stop();
   }
 
-  cell(name: string, dialer: Dialer, flags?: bigint): Cell {
+  cell(name: string, dialer: Dialer, options: Partial<CellOptions>): Cell {
     const cell = new Cell({
       beam: this.#beam!,
       epmd: this.#epmd!,
       dialer,
       name: `${name}_${dialer}`,
       certificates: this.transport === "TLS" ? certificates : undefined,
-      flags,
+      tickTimeSeconds: TICK_SECONDS,
+      ...options,
     });
     this.#cells.push(cell);
     return cell;
@@ -116,7 +129,7 @@ eachOtp("interop", (otp) => {
       describe(title, () => {
         let cell: Cell;
         beforeAll(async () => {
-          cell = lab.cell(name, dialer, flags);
+          cell = lab.cell(name, dialer, { flags });
           await cell.start();
           await cell.connect();
         });

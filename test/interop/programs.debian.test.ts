@@ -45,7 +45,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
     before: `const [url, token, stop] = [process.env.CONSUL_URL, process.env.CONSUL_TOKEN, () => undefined];
 const start = () => console.log("started");`,
     instead: async () => ({
-      "token })": "token, ttlMs: 1000 })",
+      "token })": "token, ttlMs: 30_000 })",
       "start();": "start();\nawait lease.release();",
     }),
     printed: ["started"],

@@ -44,12 +44,13 @@ export class Clusters {
     {
       name = "bridge",
       meets = [],
-      tickTimeSeconds = 60,
+      tickTimeSeconds = {},
       far = {},
     }: {
       readonly name?: string;
       readonly meets?: readonly string[];
-      readonly tickTimeSeconds?: number;
+      /** By cluster. The others get a minute. */
+      readonly tickTimeSeconds?: Readonly<Record<string, number>>;
       readonly far?: Readonly<Record<string, RemoteClusterOptions>>;
     } = {},
   ): Promise<Bridge> {
@@ -63,7 +64,7 @@ export class Clusters {
             cookie: `cookie_of_${id}`,
             listen: { host: "127.0.0.1" },
             epmd: { host: "127.0.0.1", port },
-            tickTimeSeconds,
+            tickTimeSeconds: tickTimeSeconds[id] ?? 60,
             hosts: [...(this.#nodes.get(id) ?? []), ...meets.map((other) => `${other}@127.0.0.1`)],
           },
         ] as const;

@@ -69,7 +69,7 @@ describe("sites that are joined over TLS and NATS", () => {
         const sites = others.map((name): [string, SiteOptions] => {
           const peer = `site of ${name}`;
           const open = names.indexOf(name) < i ? [natsDialer({ ...nats, site, peer })] : [];
-          const limits = { silenceMs: 2000, keepAliveMs: 500 };
+          const limits = { silenceMs: 30_000, keepAliveMs: 500 };
           return [peer, { secret: SECRET, open, limits, backoff: nats.backoff }];
         });
         return startSite(

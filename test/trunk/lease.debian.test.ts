@@ -5,8 +5,11 @@ import { type Consul, startConsul } from "../support/consul.ts";
 import { type Postgres, startPostgres } from "../support/postgres.ts";
 import { print, type Rivals, rivals } from "./rivals.ts";
 
+const TTL_MS = 30_000;
+/** For the tests that wait for a lease to expire, or for its next renewal. */
+const SHORT_TTL_MS = 1_000;
+
 describe("a lease in PostgreSQL, two contenders", () => {
-  const ttlMs = 1_000;
   let server: Postgres;
   let names = 0;
   beforeAll(async () => {
@@ -14,21 +17,21 @@ describe("a lease in PostgreSQL, two contenders", () => {
   });
   afterAll(() => server?.remove());
 
-  const start = (ttl = ttlMs): Promise<Rivals> => {
+  const start = (ttlMs: number): Promise<Rivals> => {
     const { user, password, database } = server;
     const name = `isthmus/test ${++names}`;
     return rivals(server.port, (port) =>
       postgresLease({
         name,
-        ttlMs: ttl,
+        ttlMs,
         retryMs: 100,
         database: { host: "127.0.0.1", port, user, password, database },
       }),
     );
   };
 
-  it("a release: the other holds it at once", async () => {
-    const pair = await start();
+  it("a release: the other holds it", async () => {
+    const pair = await start(TTL_MS);
     await pair.first.acquire();
     pair.first.state = "what the next one needs";
     const ms = await pair.takeover(() => pair.first.release());
@@ -38,21 +41,21 @@ describe("a lease in PostgreSQL, two contenders", () => {
   });
 
   it("a server that the holder cannot reach: it stops, and the other waits for the time to live", async () => {
-    const pair = await start();
+    const pair = await start(SHORT_TTL_MS);
     await pair.first.acquire();
     print("PostgreSQL, connection cut", await pair.takeover(() => (pair.ways[0].down = true)));
     expect(pair.lost).toEqual(["first LEASE_LOST"]);
   });
 
   it("a silent network: the holder stops, the server ends its session, then the other holds it", async () => {
-    const pair = await start();
+    const pair = await start(SHORT_TTL_MS);
     await pair.first.acquire();
     print("PostgreSQL, holder cut off", await pair.takeover(() => pair.ways[0].stall()));
     expect(pair.lost).toEqual(["first LEASE_LOST"]);
   });
 
   it("a lock dropped by the server without notice: never two holders", async () => {
-    const pair = await start();
+    const pair = await start(SHORT_TTL_MS);
     await pair.first.acquire();
     const ms = await pair.takeover(async () => {
       pair.ways[0].stall();
@@ -63,45 +66,52 @@ describe("a lease in PostgreSQL, two contenders", () => {
     print("PostgreSQL, lock dropped by the server", ms);
   });
 
-  it.each([
-    ["SELECT, INSERT, UPDATE", []],
-    ["SELECT", ["lease state not saved"]],
-    ["DELETE", ["lease state not read", "lease state not saved"]],
-  ])("a user who may only %s in a table of someone else", async (rights, warnings) => {
-    const said: string[] = [];
-    const log = () => {};
-    const logger = {
-      debug: log,
-      info: log,
-      error: log,
-      warn: (_: object, text: string) => void said.push(text),
-    };
-    await server.query(
-      "CREATE TABLE IF NOT EXISTS isthmus_lease (name text PRIMARY KEY, state text NOT NULL)",
-    );
-    const user = `bridge${++names}`;
-    await server.query(`CREATE ROLE ${user} LOGIN PASSWORD 's3cret'`);
-    await server.query(`GRANT ${rights} ON isthmus_lease TO ${user}`);
-    const { host, port, database: name } = server;
-    const database = { host, port, database: name, user, password: "s3cret" };
-    const hold = async (): Promise<string | undefined> => {
-      const lease = postgresLease({ name: user, ttlMs, database, logger });
-      await lease.acquire();
-      const found = lease.state;
-      lease.state = "what the next one needs";
-      await lease.renew();
-      expect(lease.held).toBe(true);
-      await lease.release();
-      return found;
-    };
-    await hold();
-    expect(said).toEqual(warnings);
-    expect(await hold()).toBe(warnings.length === 0 ? "what the next one needs" : undefined);
+  describe("in a table of someone else", () => {
+    const USERS = [
+      ["SELECT, INSERT, UPDATE", "writer", []],
+      ["SELECT", "reader", ["lease state not saved"]],
+      ["DELETE", "remover", ["lease state not read", "lease state not saved"]],
+    ] as const;
+    beforeAll(async () => {
+      await server.query(
+        "CREATE TABLE IF NOT EXISTS isthmus_lease (name text PRIMARY KEY, state text NOT NULL)",
+      );
+      for (const [rights, user] of USERS) {
+        await server.query(`CREATE ROLE ${user} LOGIN PASSWORD 's3cret'`);
+        await server.query(`GRANT ${rights} ON isthmus_lease TO ${user}`);
+      }
+    });
+
+    // They run side by side, because each holder first waits for a whole time to live.
+    it.concurrent.each(USERS)("a user who may only %s", async (_rights, user, warnings) => {
+      const said: string[] = [];
+      const log = () => {};
+      const logger = {
+        debug: log,
+        info: log,
+        error: log,
+        warn: (_: object, text: string) => void said.push(text),
+      };
+      const { host, port, database: name } = server;
+      const database = { host, port, database: name, user, password: "s3cret" };
+      const hold = async (): Promise<string | undefined> => {
+        const lease = postgresLease({ name: user, ttlMs: TTL_MS, database, logger });
+        await lease.acquire();
+        const found = lease.state;
+        lease.state = "what the next one needs";
+        await lease.renew();
+        expect(lease.held).toBe(true);
+        await lease.release();
+        return found;
+      };
+      await hold();
+      expect(said).toEqual(warnings);
+      expect(await hold()).toBe(warnings.length === 0 ? "what the next one needs" : undefined);
+    });
   });
 
   it("a dropped lock: the holder stays active, even if the standby gets the lock first", async () => {
-    // The lease must outlast all the steps below, also on a busy machine.
-    const pair = await start(18_000);
+    const pair = await start(TTL_MS);
     const holders = async () =>
       server.query("SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted");
     await pair.first.acquire();
@@ -127,7 +137,7 @@ describe("a lease in PostgreSQL, two contenders", () => {
   it("a wrong password: the contender is not accepted, and a probe says why", async () => {
     const { host, port, user, password, database } = server;
     const open = (password: string) =>
-      postgresLease({ name: "probed", ttlMs: 9_000, database: { host, port, user, password, database } });
+      postgresLease({ name: "probed", ttlMs: TTL_MS, database: { host, port, user, password, database } });
     await open(password).probe!();
     const lease = open("wrong");
     await expect(lease.probe!()).rejects.toThrow("password");
@@ -140,7 +150,7 @@ describe("a lease in PostgreSQL, two contenders", () => {
   });
 
   it("a long restart of the server: the lease is lost, and acquired again", async () => {
-    const pair = await start();
+    const pair = await start(SHORT_TTL_MS);
     await pair.first.acquire();
     await server.stop();
     await expect.poll(() => pair.lost).toEqual(["first LEASE_LOST"]);
@@ -154,14 +164,13 @@ describe("a lease in PostgreSQL, two contenders", () => {
 });
 
 describe("a lease in Consul, two contenders", () => {
-  const ttlMs = 1_000;
   let consul: Consul;
   beforeAll(async () => {
     consul = await startConsul();
   });
   afterAll(() => consul?.stop());
 
-  const start = async (name: string): Promise<Rivals> => {
+  const start = async (name: string, ttlMs = TTL_MS): Promise<Rivals> => {
     const token = await consul.tokenWith('key_prefix "isthmus/lease/" { policy = "write" }');
     const port = Number(new URL(consul.url).port);
     return rivals(port, (way) => consulLease({ name, ttlMs, token, url: `http://127.0.0.1:${way}` }));
@@ -179,7 +188,7 @@ describe("a lease in Consul, two contenders", () => {
   it("a silent network: the holder stops, then the other holds it", {
     timeout: 120_000,
   }, async () => {
-    const pair = await start("cut-off");
+    const pair = await start("cut-off", SHORT_TTL_MS);
     await pair.first.acquire();
     print("Consul, holder cut off", await pair.takeover(() => pair.ways[0].stall()));
     expect(pair.lost).toEqual(["first LEASE_LOST"]);
@@ -189,7 +198,7 @@ describe("a lease in Consul, two contenders", () => {
     const pair = await start("rights");
     await pair.first.acquire();
     const token = await consul.tokenWith('key_prefix "isthmus/lease/" { policy = "read" }');
-    const reader = consulLease({ name: "rights", ttlMs, token, url: consul.url });
+    const reader = consulLease({ name: "rights", ttlMs: TTL_MS, token, url: consul.url });
     expect(pair.second.accepted).toBe(false);
     const stop = new AbortController();
     const waiting = Promise.allSettled([reader, pair.second].map((lease) => lease.acquire(stop.signal)));
@@ -202,7 +211,7 @@ describe("a lease in Consul, two contenders", () => {
   });
 
   it("a deleted key: the holder notices it at its next renewal", async () => {
-    const pair = await start("deleted");
+    const pair = await start("deleted", SHORT_TTL_MS);
     await pair.first.acquire();
     await consul.request("DELETE", "/kv/isthmus/lease/deleted");
     await expect.poll(() => pair.lost).toEqual(["first LEASE_LOST"]);

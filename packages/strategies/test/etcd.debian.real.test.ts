@@ -24,7 +24,7 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
     ).stdout;
   const node = (self: string, options: object = {}, more: object = {}) =>
     runStrategy(
-      etcd.from({ endpoints: url, prefix: "/shop", ttl: 2000, polling_interval: 100, ...options }),
+      etcd.from({ endpoints: url, prefix: "/shop", ttl: 30_000, polling_interval: 100, ...options }),
       { self, ...more },
     );
 
@@ -65,7 +65,7 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
 
   it("the key of a node that hangs expires, and comes back with the node", async () => {
     const clock = new FakeClock();
-    node("a@h", {}, { clock });
+    node("a@h", { ttl: 2000 }, { clock });
     const b = node("b@h", { announce: false });
     await expect.poll(b.nodes).toEqual(["a@h"]);
     await expect.poll(b.nodes).toEqual([]);

@@ -213,7 +213,7 @@ it("continues after a restart from a lower index", async () => {
 it("registers itself, again after a loss, and deregisters itself at the end", async () => {
   const writer = () =>
     agent.tokenWith('service "shop" { policy = "write" } node_prefix "" { policy = "read" }');
-  const register = { ttl: 1000, port: 4370, tags: ["js"] };
+  const register = { ttl: 30_000, port: 4370, tags: ["js"] };
   const one = start({ accessToken: await writer(), register }, "shop@127.0.0.9");
   const { nodes } = start({ passing: true });
   await expect.poll(nodes, patiently).toEqual(["shop@127.0.0.9"]);
@@ -229,7 +229,7 @@ it("registers itself, again after a loss, and deregisters itself at the end", as
 
 it("does not register itself in a dry run", async () => {
   await enter(2);
-  const { nodes } = start({ accessToken: agent.token, register: { ttl: 1000 } }, "shop@127.0.0.9", true);
+  const { nodes } = start({ accessToken: agent.token, register: { ttl: 30_000 } }, "shop@127.0.0.9", true);
   await expect.poll(nodes, patiently).toEqual(["shop@127.0.0.2"]);
   expect(Object.keys((await agent.request("GET", "/agent/services")) as object)).toEqual(["shop2"]);
 });
