@@ -35,6 +35,7 @@ const allPeers = {
     "nats-server",
     "rabbitmq-server",
     "prometheus",
+    "prometheus-alertmanager",
     "chromium",
   ],
   programs: [
@@ -51,6 +52,7 @@ const allPeers = {
     "knotd",
     "psql",
     "promtool",
+    "amtool",
     "buildah",
     "qemu-aarch64-static",
     "zsh",
