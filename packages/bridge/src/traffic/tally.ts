@@ -7,6 +7,7 @@ import type { TextBudget } from "./text-budget.ts";
  * - `max_bytes`, `rate`, `max_running`: the call exceeded that key of its route or rule.
  * - `undefined_function`: the node lacks a function.
  * - `logged`: the function has failed, and the log of its node has the details.
+ * - `too_large`: the function has failed, and the details were too large for the log of its node.
  * - `listed`: the function has raised an exception that its route lists by its exact name.
  * - `cancelled`: the caller gave up, and the function then returned within a second of its start.
  * - `slowed`: the call was slow, although nearly all earlier ones were not.
@@ -21,6 +22,7 @@ export type CauseCode =
   | "max_running"
   | "undefined_function"
   | "logged"
+  | "too_large"
   | "listed"
   | "cancelled"
   | "slowed";
