@@ -82,6 +82,7 @@ beforeAll(async () => {
   await nodes.node("shop1@127.0.0.1", `${root}packages/client/test/elixir/shop.exs`);
   [consul, nats] = await Promise.all([startConsul(), startNats({ token: "t" })]);
   vi.stubEnv("ERL_EPMD_PORT", String(nodes.epmd.port));
+  vi.stubEnv("COOKIE", "biscuit");
   vi.stubEnv("CONSUL_URL", consul.url);
   vi.stubEnv("CONSUL_TOKEN", consul.token);
   vi.stubEnv("NATS_URL", nats.url);
@@ -120,7 +121,7 @@ it.each(Object.entries(SCENES))("the programs of %s run", async (page, scene) =>
   let text = joined([before ?? "", ...programsOf(page, section)]);
   for (const [written, here] of Object.entries((await instead?.()) ?? {}))
     text = text.replaceAll(written, here);
-  text = text.replaceAll(/10\.0\.0\.\d+/g, "127.0.0.1").replaceAll('cookie: "secret"', 'cookie: "biscuit"');
+  text = text.replaceAll(/10\.0\.0\.\d+/g, "127.0.0.1");
   const file = `${root}test/interop/${page.replaceAll(/\W/g, "-")}-${process.pid}.ts`;
   const log = vi.spyOn(console, "log").mockImplementation(() => undefined);
   writeFileSync(file, text);

@@ -5,7 +5,10 @@ import { freePort } from "../../../test/support/epmd.ts";
 const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 const examples = [...readme.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, example]) => example!);
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
 
 /** Runs an example on free ports. @returns its output */
 async function run(example: string, ports: Readonly<Record<number, number>>): Promise<unknown[][]> {
@@ -27,5 +30,7 @@ it("the examples in the README are short enough to read", () => {
 });
 
 it("the first example in the README runs and prints its output", async () => {
+  vi.stubEnv("SHOP_COOKIE", "a");
+  vi.stubEnv("BILLING_COOKIE", "b");
   expect(await run(examples[0]!, { 4370: await freePort(), 4371: await freePort() })).toEqual([[2]]);
 });

@@ -15,6 +15,7 @@ let beam: Beam;
 beforeAll(async () => {
   epmd = await startEpmd();
   vi.stubEnv("ERL_EPMD_PORT", String(epmd.port));
+  vi.stubEnv("COOKIE", "secret");
   beam = await startBeam({ name: "shop1@127.0.0.1", cookie: "secret", epmdPort: epmd.port });
 });
 afterAll(async () => {
