@@ -8,6 +8,7 @@ import { command } from "../support/command.ts";
 import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } from "../support/machines.ts";
 import { describeNetwork } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
+import { root } from "../support/pages.ts";
 
 const PRODUCTION = "docs/guides/other-deployments.md";
 const NODES = "docs/reference/compatibility.md";
@@ -21,7 +22,7 @@ const BILLING = { RELEASE_NODE: "billing", RELEASE_COOKIE: COOKIES.BILLING_COOKI
 const RUN = "isthmus run isthmus.yaml";
 const CHECK = "isthmus check --connect isthmus.yaml";
 const CALL = fromManual(PRODUCTION, "GenServer.call").trim();
-const callOf = (bridge: string): string => CALL.replace(":to_billing@web1", `:"${bridge}"`);
+const callOf = (bridge: string): string => CALL.replace(":to_billing@gate", `:"${bridge}"`);
 const longName = (node: string): Env => ({ RELEASE_DISTRIBUTION: "name", RELEASE_NODE: node });
 const NO_EPMD = {
   "vm.args": fromManual(NODES, "# rel/vm.args.eex"),
@@ -56,7 +57,9 @@ describeNetwork("the manual, with real releases", () => {
 
   it.concurrent("run: default releases, the bridge starts first, and each part restarts", () =>
     onMachines(project, async ({ web1, web2, pay1 }) => {
-      const yaml = fromManual(PRODUCTION, "# isthmus.yaml");
+      // The bridge shares a machine with a release here, which then depends on its embedded epmd.
+      const yaml = fromManual(PRODUCTION, "# isthmus.yaml").replaceAll("@gate", "@web1");
+      const call = callOf("to_billing@web1");
       web1.file("isthmus.yaml", yaml);
       const bridge = await web1.isthmus(RUN, COOKIES);
       await prints(bridge, "isthmus started");
@@ -65,7 +68,7 @@ describeNetwork("the manual, with real releases", () => {
         web2.install(SHOP).start(),
         pay1.install(BILLING).start(),
       ]);
-      const reachesAll = `Node.disconnect(:shop@web1); Node.ping(:shop@web1) == :pong && ${CALL}`;
+      const reachesAll = `Node.disconnect(:shop@web1); Node.ping(:shop@web1) == :pong && ${call}`;
       expect(await shop.rpc(reachesAll)).toBe("42");
       expect(bridge.output.match(/node depends on embedded epmd/g)).toHaveLength(1);
 
@@ -77,7 +80,7 @@ describeNetwork("the manual, with real releases", () => {
       expect(await shop.rpc(`(${reachesAll}) && ${print}`)).toBe("across\n:ok");
 
       await Promise.all([beside.restart(), billing.restart()]);
-      expect(await beside.rpc(CALL)).toBe("42");
+      expect(await beside.rpc(call)).toBe("42");
     }));
 
   it.concurrent("run: long names without epmd, the releases start first", () =>
@@ -102,42 +105,42 @@ describeNetwork("the manual, with real releases", () => {
     }));
 
   it.concurrent("run: a firewall lets only the bridge connect", () =>
-    onMachines(project, async ({ web1, web2, pay1 }) => {
-      await web1.dropIncoming();
+    onMachines(project, async ({ gate, web2, pay1 }) => {
+      await gate.dropIncoming();
       const yaml = fromManual(PRODUCTION, "# isthmus.yaml")
         .replace("shop@web1, ", "")
         .replaceAll("    cookie:", "    epmd: { register: false }\n    cookie:");
       // the node calls all the time, and boots only once the bridge has found it
       const calls = `fn -> for _ <- Stream.interval(50), do: spawn(fn -> try do ${CALL} catch _, _ -> nil end end) end`;
-      const first = `fn -> IO.puts("connected after the wait: #{:to_billing@web1 in Node.list(:hidden)}") end`;
+      const first = `fn -> IO.puts("connected after the wait: #{:to_billing@gate in Node.list(:hidden)}") end`;
       const task = (id: string, fun: string) => `Supervisor.child_spec({Task, ${fun}}, id: :${id})`;
-      const children = `IO.puts("waiting"); [${task("calls", calls)}, {Isthmus.AwaitBridge, :to_billing@web1}, ${task("first", first)}]`;
+      const children = `IO.puts("waiting"); [${task("calls", calls)}, {Isthmus.AwaitBridge, :to_billing@gate}, ${task("first", first)}]`;
       await pay1.install(BILLING).start();
       const shop = await web2.install({ ...SHOP, TEST_CHILDREN: children }).launch();
       await prints(shop.process, "waiting");
 
-      web1.file("early.yaml", yaml.replace("to_billing@", "bridge@"));
-      web1.file("isthmus.yaml", yaml);
-      const checked = outputOf(web1.isthmus(CHECK.replace("isthmus.yaml", "early.yaml"), COOKIES));
-      await web1.isthmus(RUN, COOKIES);
+      gate.file("early.yaml", yaml.replace("to_billing@", "bridge@"));
+      gate.file("isthmus.yaml", yaml);
+      const checked = outputOf(gate.isthmus(CHECK.replace("isthmus.yaml", "early.yaml"), COOKIES));
+      await gate.isthmus(RUN, COOKIES);
       await prints(shop.process, "booted");
       expect(await shop.rpc(CALL)).toBe("42");
       expect(shop.process.output).toContain("connected after the wait: true");
-      expect(await checked).toContain("Rename the bridge to z_bridge@web1");
+      expect(await checked).toContain("Rename the bridge to z_bridge@gate");
     }));
 
   it.concurrent("run: a firewall lets only the node connect", () =>
-    onMachines(project, async ({ web1, web2, pay1 }) => {
+    onMachines(project, async ({ gate, web2, pay1 }) => {
       await pay1.dropIncoming();
-      web1.file("isthmus.yaml", fromManual(PRODUCTION, "# isthmus.yaml"));
+      gate.file("isthmus.yaml", fromManual(PRODUCTION, "# isthmus.yaml"));
       const [bridge, shop, billing] = await Promise.all([
-        web1.isthmus(RUN, COOKIES),
+        gate.isthmus(RUN, COOKIES),
         web2.install(SHOP).start(),
         pay1.install(BILLING).start(),
       ]);
       await prints(bridge, "isthmus started");
       // in a list, so that a failure is not retried
-      expect(await billing.rpc("[Node.connect(:to_shop@web1)]")).toBe("[true]");
+      expect(await billing.rpc("[Node.connect(:to_shop@gate)]")).toBe("[true]");
       expect(await shop.rpc(CALL)).toBe("42");
     }));
 
@@ -174,15 +177,20 @@ describeNetwork("the manual, with real releases", () => {
     }));
 
   it.concurrent("run and form in the supervision tree of two replicas", () =>
-    onMachines(project, async ({ web1, web2, pay1 }) => {
-      const children = fromManual(ELIXIR, "# lib/shop/application.ex");
-      const replicas = [web1, web2].map((machine) => {
+    onMachines(project, async ({ web1, pay1, pay2 }) => {
+      const form = /`(\{Isthmus, \["form".*?)`/.exec(readFileSync(join(root, ELIXIR), "utf8"))![1];
+      const children = `${fromManual(ELIXIR, "# lib/billing/application.ex")}[${form} | children]`;
+      const replicas = [pay1, pay2].map((machine) => {
         machine.file("isthmus.yaml", fromManual(ELIXIR, "# /etc/isthmus/isthmus.yaml"));
-        machine.file("form.yaml", fromManual(FORM, "# form.yaml"));
-        return machine.install({ ...SHOP, ...COOKIES, TEST_CHILDREN: machine.paths(children) }).start();
+        machine.file("form.yaml", fromManual(FORM, "# form.yaml").replaceAll("shop@web", "billing@pay"));
+        const { SHOP_COOKIE } = COOKIES;
+        return machine.install({ ...BILLING, SHOP_COOKIE, TEST_CHILDREN: machine.paths(children) }).start();
       });
-      const [, shop] = await Promise.all([pay1.install(BILLING).start(), ...replicas]);
-      const both = `Node.list() == [:shop@web2] && [${CALL}, ${callOf("to_billing@web2")}]`;
-      expect(await shop!.rpc(`with [a, b] <- ${both}, do: {a, b}`)).toBe("{42, 42}");
+      const [shop, billing] = await Promise.all([web1.install(SHOP).start(), ...replicas]);
+
+      expect(await billing!.rpc("Node.list() == [:billing@pay2]")).toBe("true");
+      const charge = (host: string): string => `:erpc.call(:to_billing@${host}, Billing.Api, :charge, [7])`;
+      const both = `try do {${charge("pay1")}, ${charge("pay2")}} rescue _ -> false end`;
+      expect(await shop!.rpc(both)).toBe("{:paid, :paid}");
     }));
 });

@@ -11,7 +11,13 @@ import { until } from "./two-clusters.ts";
 
 export type Env = Readonly<Record<string, string>>;
 
-const ADDRESSES = { web1: "10.0.0.11", web2: "10.0.0.12", pay1: "10.0.0.13", gate: "10.0.0.14" };
+const ADDRESSES = {
+  web1: "10.0.0.11",
+  web2: "10.0.0.12",
+  pay1: "10.0.0.13",
+  gate: "10.0.0.14",
+  pay2: "10.0.0.15",
+};
 /** Idle schedulers that spin would slow down everything else on a small machine. */
 const QUIET = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none";
 const PATIENCE_MS = 120_000;
@@ -40,6 +46,17 @@ defmodule Billing.Orders do
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
   def init(state), do: {:ok, state}
   def handle_call(:count, _, state), do: {:reply, 42, state}
+end
+
+defmodule Billing.Api do
+  def charge(_order), do: GenServer.call(Billing.Payments, :charge)
+end
+
+defmodule Billing.Payments do
+  use GenServer
+  def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
+  def init(state), do: {:ok, state}
+  def handle_call(:charge, _, state), do: {:reply, :paid, state}
 end
 
 defmodule Shop do
@@ -183,10 +200,10 @@ export class Machine {
 
 export type Machines = Record<keyof typeof ADDRESSES, Machine>;
 
-/** Runs `use` on a network of four machines. A failure includes the output of every process. */
+/** Runs `use` on a network of five machines. A failure includes the output of every process. */
 export async function onMachines(project: string, use: (machines: Machines) => Promise<void>): Promise<void> {
   const files = { "/etc/resolv.conf": "nameserver 127.0.0.1\n" };
-  const network: Network = await startNetwork({ hosts: 4, prefix: "10.0.0", names: ADDRESSES, files });
+  const network: Network = await startNetwork({ hosts: 5, prefix: "10.0.0", names: ADDRESSES, files });
   const started: OwnedProcess[] = [];
   const machines = Object.keys(ADDRESSES).map((name, i) => [
     name,
