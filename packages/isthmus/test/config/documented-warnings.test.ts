@@ -20,6 +20,7 @@ const env = {
   HOSTNAME: "one",
   BRIDGE: "one",
   BRIDGE_HOST: "10.0.0.15",
+  SOUTH_HOST: "south1.example",
   SHOP_HOSTS: "10.0.0.11",
   BILLING_HOSTS: "10.0.0.13",
   SHOP_EPMD_PORT: "4369",
