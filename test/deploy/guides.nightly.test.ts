@@ -81,17 +81,18 @@ const fromTlsGuide = (application: string, part: string): string =>
 /** Certifies a node's host with the guide's function, and gives the machine its files. */
 async function giveCertificate(node: string): Promise<void> {
   const [application, host] = node.split("@") as [string, string];
-  const commands = fromGuide("tls", "openssl").replace(/^(openssl|certify bridge).*\n/gm, "");
+  const commands = fromTlsGuide(application, "openssl").replace(/^(openssl|certify \w+-bridge).*\n/gm, "");
   await shell(commands.replace("10.0.0.13 10.0.0.14", host));
 
   const folder = join(etcOf(node), application);
-  cpSync(inExample("ca.pem"), join(folder, "ca.pem"));
+  cpSync(inExample(`${application}-ca.pem`), join(folder, "ca.pem"));
   for (const ending of ["pem", "key"]) cpSync(inExample(`${host}.${ending}`), join(folder, `node.${ending}`));
   writeFileSync(join(folder, "dist.conf"), fromTlsGuide(application, "certfile"));
 }
 
 /** Follows the TLS guide up to and including its first step, which leaves the first bridge held. */
 async function beginTls(application: string, nodes: readonly string[]): Promise<void> {
+  await shell(fromTlsGuide(application, "openssl"));
   for (const node of nodes) await giveCertificate(node);
   edit(`${application}/mix.exs`, "extra_applications: [", `${fromGuide("tls", ":ssl")}, `);
   writeFileSync(inExample(`${application}/rel/env.sh.eex`), fromTlsGuide(application, "inet_tls"));
@@ -99,7 +100,7 @@ async function beginTls(application: string, nodes: readonly string[]): Promise<
 
   file = withAddition(file, fromTlsGuide(application, "clusters:"));
   writeFileSync(inExample("isthmus.yaml"), file);
-  await shell(fromGuide("tls", "install -o"), fromGuide("tls", "isthmus@4391"));
+  await shell(fromTlsGuide(application, "install -o"), fromGuide("tls", "isthmus@4391"));
   await expect
     .poll(() => shell("curl --silent http://127.0.0.1:4391/metrics"), SOON)
     .toMatch(/^isthmus_pool_held\S* 1$/m);
@@ -128,7 +129,6 @@ describeNetwork("a growing deployment", () => {
   });
 
   it("turns on TLS in the cluster that serves", LONG, async () => {
-    await shell(fromGuide("tls", "openssl"));
     await withCalls(async () => {
       await beginTls("billing", BILLINGS);
       await restart(BILLINGS[0]);
@@ -197,9 +197,9 @@ describeNetwork("a growing deployment", () => {
     );
 
     await withCalls(async () => {
-      // The standby runs billing's release, which uses TLS by now.
+      // The standby runs billing's release, which uses TLS and billing's CA by now.
       const withStandby = withAddition(file, fromGuide("failover", "clusters:"));
-      await change(withAddition(withStandby, fromTlsGuide("standby", "clusters:")));
+      await change(withAddition(withStandby, fromGuide("tls", "clusters:").replace("billing:", "standby:")));
       const before = paymentsOn(STANDBY);
 
       for (const node of BILLINGS) await releases.get(node)!.stop();
