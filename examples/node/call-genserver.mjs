@@ -1,5 +1,5 @@
 // Calls a GenServer on a BEAM node, like GenServer.call({:orders, node}, request).
-//   COOKIE=secret node call-genserver.mjs shop1@127.0.0.1
+//   COOKIE=$(cat ~/.erlang.cookie) node call-genserver.mjs shop1@127.0.0.1
 import { startNode } from "@isthmus/core";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 

@@ -1,5 +1,5 @@
 // Monitors a BEAM node and one of its registered processes, until you press Ctrl-C.
-//   COOKIE=secret node remote-monitor.mjs shop1@127.0.0.1 orders
+//   COOKIE=$(cat ~/.erlang.cookie) node remote-monitor.mjs shop1@127.0.0.1 orders
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "@isthmus/core";
 import { inspectTerm } from "@isthmus/etf";

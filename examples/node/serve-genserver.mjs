@@ -1,5 +1,5 @@
 // Serves a counter, which Erlang and Elixir can call like any GenServer:
-//   COOKIE=secret node serve-genserver.mjs js@127.0.0.1
+//   COOKIE=$(cat ~/.erlang.cookie) node serve-genserver.mjs js@127.0.0.1
 //   1> gen_server:call({counter, 'js@127.0.0.1'}, {add, 5}).
 //   iex> GenServer.call({:counter, :"js@127.0.0.1"}, {:add, 5})
 // It needs an epmd on this host, which any BEAM node starts. Cast `stop` to stop the server.

@@ -1,6 +1,6 @@
 // Uses distribution over TLS, like `erl -proto_dist inet_tls -ssl_dist_optfile dist.conf`.
 // Each node verifies the other's certificate. CERTS is a folder with ca.pem, node.pem and node.key.
-//   COOKIE=secret CERTS=certs node tls.mjs shop1@127.0.0.1
+//   COOKIE=$(cat ~/.erlang.cookie) CERTS=certs node tls.mjs shop1@127.0.0.1
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startNode } from "@isthmus/core";

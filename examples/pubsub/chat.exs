@@ -1,5 +1,5 @@
 # The Elixir node for pubsub.mjs: a server `Chat.PubSub`, and a subscriber that answers.
-#   elixir --name chat@127.0.0.1 --cookie secret chat.exs
+#   elixir --name chat@127.0.0.1 chat.exs
 #
 # Chat.PubSub implements the protocol of Phoenix.PubSub 2 with its default adapter, so it needs no Hex package. In a Phoenix
 # application use `{Phoenix.PubSub, name: Chat.PubSub}` and `Phoenix.PubSub.broadcast/3` instead.

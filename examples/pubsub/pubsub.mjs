@@ -1,7 +1,7 @@
 // Subscribes to a topic of Phoenix.PubSub, or broadcasts on it.
 //   node pubsub.mjs NODE SERVER TOPIC           prints what is broadcast on the topic, until Ctrl-C
 //   node pubsub.mjs NODE SERVER TOPIC TEXT      broadcasts {:say, "js", TEXT}, prints the first answer, and exits
-// For example: COOKIE=secret node pubsub.mjs chat@127.0.0.1 Chat.PubSub room:lobby "hello"
+// For example: COOKIE=$(cat ~/.erlang.cookie) node pubsub.mjs chat@127.0.0.1 Chat.PubSub room:lobby "hello"
 // Set ERL_EPMD_PORT if epmd does not use the default port. See README.md.
 import { setTimeout } from "node:timers/promises";
 import { PHOENIX_PUBSUB_SCOPE, startNode, startPhoenixPubSub } from "@isthmus/core";

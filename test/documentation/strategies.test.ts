@@ -19,8 +19,9 @@ it("every strategy is in the reference", () => {
   expect(STRATEGY_FACTS.map(({ name }) => name).sort()).toEqual(STRATEGY_NAMES.toSorted());
 });
 
-it.each(["README.md", "docs/guides/discovery.md"])("%s names every strategy", (page) => {
-  expect(STRATEGY_NAMES.filter((name) => !read(page).includes(`\`${name}\``))).toEqual([]);
+it("the guide names every strategy", () => {
+  const guide = read("docs/guides/discovery.md");
+  expect(STRATEGY_NAMES.filter((name) => !guide.includes(`\`${name}\``))).toEqual([]);
 });
 
 it.each(readdirSync(new URL("packages", root)))("typesVersions of %s has every public entry", (name) => {

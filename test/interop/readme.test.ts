@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, it } from "vitest";
@@ -75,10 +76,9 @@ it.each([
   const [, commands, expected] = /```sh\n([\s\S]*?)```\n+```\n([\s\S]*?)```/.exec(section)!;
   // a command continues in the next line after a backslash, and in quotes
   for (const [line] of commands!.matchAll(/^(?:'[^']*'|\\\n|[^'\n])+/gm)) {
-    const exported = /^export (.*)/.exec(line)?.[1];
-    if (exported !== undefined)
-      Object.assign(environment, Object.fromEntries(exported.split(" ").map((pair) => pair.split("="))));
-    else await run(line, expected!);
+    const name = /^export (\w+)=/.exec(line)?.[1];
+    if (name === undefined) await run(line, expected!);
+    else environment[name] = execFileSync("bash", ["-c", `${line}; printf %s "$${name}"`]).toString();
   }
   await wait(() => printed(expected!), `it prints ${expected}`);
 });
