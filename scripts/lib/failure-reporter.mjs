@@ -30,9 +30,10 @@ function failuresOf(module) {
 }
 
 /** @returns {string} the message, the lines that differ, the place in our code, and the error's own cause */
-function describeError({ message = "", diff = "", stack = "", cause }) {
+function describeError({ message = "", diff = "", stacks = [], cause }) {
   const differences = diff.split("\n").filter((line) => /^[-+] (?!Expected$|Received$)/.test(line));
-  const place = stack.split("\n").find((line) => /^ +at /.test(line) && !/node_modules|node:/.test(line));
+  // Vitest has mapped these frames to the sources, and has left out those of Node.js and of dependencies.
+  const place = stacks.slice(0, 1).map(({ file, line }) => `at ${relative(root, file)}:${line}`);
   const inner = cause?.message === undefined ? [] : [`Caused by: ${describeError(cause)}`];
-  return [message, ...differences, place?.trim().replace(root, "") ?? "", ...inner].join("\n");
+  return [message, ...differences, ...place, ...inner].join("\n");
 }
