@@ -5,7 +5,7 @@ import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { publishedManifest } from "../../scripts/lib/write-package.mjs";
 import { pagesIn, root } from "../support/pages.ts";
 
-it("no page installs a package of ours from npm, where their names are free", () => {
+it("no page installs a package of ours from npm, where we do not own their names", () => {
   const ours =
     /(?:npm (?:install|i)|pnpm add|yarn add|npm exec|pnpm dlx)(?: [^\s#]+)* (?:@isthmus\/|isthmus\b).*/g;
   const found = pagesIn("").flatMap((page) => readFileSync(join(root, page), "utf8").match(ours) ?? []);
