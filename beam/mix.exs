@@ -13,7 +13,7 @@ defmodule Isthmus.MixProject do
       description: "Supervised Node.js workers for Elixir, and helpers for clusters that Isthmus bridges link",
       package: [
         licenses: ["Apache-2.0"],
-        links: %{"Node.js client" => "https://www.npmjs.com/package/@isthmus/client"},
+        links: %{},
         build_tools: ["mix", "rebar3"],
         files: ~w(lib src mix.exs .formatter.exs README.md LICENSE)
       ],

@@ -22,7 +22,7 @@ await main(async () => {
     const { status } = await run("npm", args);
     if (status !== 0)
       throw new StepFailed(
-        `${name} was not published. If npm does not trust this workflow, or no longer does, follow "Before the first release" in docs/contributing/releasing.md, and run this job again.`,
+        `${name} was not published. npm may still be scanning an earlier attempt, or may not trust this workflow. Follow "If npm refuses a package" in docs/contributing/releasing.md.`,
       );
   }
   return 0;

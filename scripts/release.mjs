@@ -3,7 +3,7 @@
 // from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
 // ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names, and ISTHMUS_HELM names a folder
-// that has bin/helm.
+// that has bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -15,9 +15,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
+import { installNotes } from "./lib/install-notes.mjs";
 import { readManifest } from "./lib/manifest.mjs";
 import { packAll } from "./lib/pack.mjs";
-import { installNotes, publishedPage } from "./lib/published-pages.mjs";
+import { publishedPage } from "./lib/published-pages.mjs";
 import { requireRepository } from "./lib/repository.mjs";
 import { packageFolders, root } from "./lib/root.mjs";
 import { main, quietStep, requireUnix, run, StepFailed } from "./lib/run.mjs";
@@ -30,7 +31,8 @@ await main(async () => {
   requireUnix("npm run release");
   const repository = requireRepository();
   const version = wantedVersion();
-  const notes = `${installNotes(repository)}\n${publishedPage(notesOf(version), "CHANGELOG.md", repository)}`;
+  const install = installNotes(repository, process.env.PUBLISH_TO_NPM === "true");
+  const notes = `${install}\n${publishedPage(notesOf(version), "CHANGELOG.md", repository)}`;
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   await packChart(version);

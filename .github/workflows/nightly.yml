@@ -29,11 +29,14 @@ jobs:
             rest,
             portable,
           ]
-    runs-on: ubuntu-latest
+    # The host's AppArmor profiles also apply inside the container, so a newer Ubuntu could break the tests.
+    runs-on: ubuntu-24.04
     container:
       image: debian:12
       # Without an init process, an orphan that has exited would still look alive.
       options: --privileged --init --ulimit core=-1
+      env:
+        LANG: C.UTF-8
     timeout-minutes: 120
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils

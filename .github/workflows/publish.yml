@@ -1,6 +1,7 @@
-# Pushing a tag such as v0.11.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, the
-# packages on npm, and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of
-# each package. docs/contributing/releasing.md explains how to set that up. After a failure, the job can be run again.
+# Pushing a tag such as v0.12.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, and a GitHub
+# release with the standalone binaries and the packages. After a failure, the job can be run again.
+# If the repository's variable PUBLISH_TO_NPM is "true", the packages also go to npm. That needs no token, because this workflow is then the
+# trusted publisher of each package. docs/contributing/releasing.md explains how to set that up.
 # A run that is started by hand is a trial. It checks and builds everything, and publishes nothing.
 name: publish
 on:
@@ -12,10 +13,12 @@ permissions:
 jobs:
   # The full check, whose seeds are fixed. nightly.yml explains the container and its steps.
   check:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     container:
       image: debian:12
       options: --privileged --init
+      env:
+        LANG: C.UTF-8
     timeout-minutes: 120
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils
@@ -45,35 +48,31 @@ jobs:
           name: macos
           path: dist/isthmus-macos-arm64
           if-no-files-found: error
+  # This job may sign and publish, so it runs only GitHub's own actions. The runner's image has buildah and Helm 3.
   publish:
     needs: [check, macos]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
       contents: write
       packages: write
       id-token: write
       attestations: write
+    env:
+      PUBLISH_TO_NPM: ${{ vars.PUBLISH_TO_NPM == 'true' }}
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
-      - name: Install buildah and Helm
-        run: |
-          sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends buildah
-          micromamba create -y -p "$RUNNER_TEMP/helm" -c conda-forge kubernetes-helm=3
-          echo "$RUNNER_TEMP/helm/bin" >> "$GITHUB_PATH"
       - uses: actions/download-artifact@v8
         with:
           name: macos
           path: macos
       - run: npm run release -- macos/isthmus-macos-arm64
       - run: SHOP_EPMD_PORT=4369 BILLING_EPMD_PORT=4370 dist/release/isthmus-linux-amd64 check --without-secrets examples/two-clusters/isthmus.yaml
-      - run: node scripts/publish.mjs --dry-run
+      - if: env.PUBLISH_TO_NPM == 'true'
+        run: node scripts/publish.mjs --dry-run
       - name: Attest the provenance of each file
         if: github.event_name == 'push'
         uses: actions/attest@v4
@@ -113,7 +112,7 @@ jobs:
           helm push dist/release/isthmus-chart-*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       # A version on npm cannot be replaced, so it comes after the uploads that can.
       - name: Publish the npm packages
-        if: github.event_name == 'push'
+        if: github.event_name == 'push' && env.PUBLISH_TO_NPM == 'true'
         run: node scripts/publish.mjs
       - name: Publish the release
         if: github.event_name == 'push'

@@ -1,4 +1,5 @@
-// The pages in the repository have relative links. These functions make them work on npm and Hex.
+// The pages in the repository have relative links. These functions make them work in a package and in the
+// release notes.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { withSlashes } from "./root.mjs";
@@ -35,27 +36,4 @@ export function publishedPage(text, path, { url, version }) {
     const view = /\.(png|svg)$/.test(link) ? "raw" : "blob";
     return `${opening}${url}/${view}/v${version}/${posix.join(posix.dirname(path), link)}`;
   });
-}
-
-/**
- * @param {Repository} repository
- * @returns {string} the section of the release notes that has this version's addresses
- */
-export function installNotes({ url, version, image, chart }) {
-  return `### Install
-
-| What | How |
-| --- | --- |
-| The CLI and all libraries | \`npm install isthmus@${version}\` |
-| The client | \`npm install @isthmus/client@${version}\` |
-| The Mix package | \`{:isthmus_beam, "${hexRange(version)}"}\` |
-| The standalone binary | \`curl -fLo isthmus ${url}/releases/download/v${version}/isthmus-linux-amd64 && chmod +x isthmus\` |
-| The image | \`docker pull ${image}:${version}\` |
-| The chart | \`helm install isthmus ${chart} --version ${version} --set-file config=isthmus.yaml\` |
-`;
-}
-
-/** @param {string} version @returns {string} */
-function hexRange(version) {
-  return `~> ${version.split(".", 2).join(".")}`;
 }

@@ -27,7 +27,7 @@ export function writeMixPackage(folder) {
   const repository = findRepository();
   if (repository === undefined) return;
   const project = join(folder, "mix.exs");
-  replaceIn(project, "links: %{", `links: %{"GitHub" => "${repository.url}", `);
+  replaceIn(project, "links: %{}", `links: %{"GitHub" => "${repository.url}"}`);
   replaceIn(project, "docs: [", `docs: [source_url_pattern: "${repository.tree}/beam/%{path}#L%{line}", `);
   rewritePages(folder, "beam", repository);
 }

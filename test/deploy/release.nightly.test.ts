@@ -56,7 +56,7 @@ it("has all files, with their checksums", () => {
   expect(notes).not.toMatch(/\]\((?!https:|#)/);
   const withoutLinks = (text: string): string => text.replaceAll(/\]\(.*?\)/g, "]");
   expect(withoutLinks(readFileSync(join(root, "CHANGELOG.md"), "utf8"))).toContain(
-    withoutLinks(notes.slice(notes.indexOf("|\n\n") + 3)),
+    withoutLinks(notes.slice(notes.indexOf("\n### ") + 1)),
   );
 });
 

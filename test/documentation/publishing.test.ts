@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { parse } from "yaml";
+import { installNotes } from "../../scripts/lib/install-notes.mjs";
 import { licenceText } from "../../scripts/lib/licence-text.mjs";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { publishedPage } from "../../scripts/lib/published-pages.mjs";
@@ -76,7 +77,24 @@ it("the publish workflow uploads only for a tag, and only after the full check",
   expect(jobs.check.steps).toContainEqual({ run: ".ci/run" });
   const isUpload = /attest|login| push |publish\.mjs$|gh release/;
   const uploads = jobs.publish.steps.filter(({ run, uses }) => isUpload.test(run ?? uses));
-  expect(new Set(uploads.map((step) => step.if))).toEqual(new Set(["github.event_name == 'push'"]));
+  expect(uploads).not.toEqual([]);
+  for (const step of uploads) expect(step.if).toMatch(/^github\.event_name == 'push'($| && [^|]*$)/);
+});
+
+it("the job that may publish runs only GitHub's own actions, and asks npm nothing without the setting", () => {
+  const { steps } = parse(read(root, ".github/workflows/publish.yml")).jobs.publish;
+  expect(steps.filter(({ uses }) => uses !== undefined && !uses.startsWith("actions/"))).toEqual([]);
+  const withNpm = steps.filter(({ run = "" }) => /publish\.mjs|npm (publish|view)/.test(run));
+  expect(withNpm).toHaveLength(2);
+  for (const step of withNpm) expect(step.if).toMatch(/(^| && )env\.PUBLISH_TO_NPM == 'true'$/);
+});
+
+it("without the setting, neither the notes nor the Mix package send a user to npm or Hex", () => {
+  const fromRegistry = /npm install (?!\.\/vendor\/)|npx |isthmus_beam, "|npmjs\.com|hex\.pm|hexdocs/;
+  expect(installNotes(findRepository(), false)).not.toMatch(fromRegistry);
+  writeMixPackage(join(folder, "mix"));
+  for (const file of ["mix.exs", "README.md"]) expect(read(folder, "mix", file)).not.toMatch(fromRegistry);
+  expect(installNotes(findRepository(), true)).toContain(`npm install @isthmus/client@${version}\n`);
 });
 
 it("a bundled package without a licence file still gets a licence text", () => {
