@@ -1,4 +1,5 @@
-# The same programs in containers. Run `npm run build` in the project first, then `docker compose up` here.
+# The same programs in containers. README.md says how to start them.
+# Only the bridges have both cookies, and only they are in both networks.
 x-node: &node
   image: node:22
   volumes: [../..:/isthmus:ro]
@@ -6,35 +7,41 @@ x-node: &node
   init: true
 x-bridge-variables: &bridge-variables
   SHOP_NODE: shop@shop.internal
-  SHOP_COOKIE: example-cookie-of-the-shop
-  WEB_COOKIE: example-cookie-of-the-web
+  SHOP_COOKIE: ${SHOP_COOKIE:?see README.md}
+  WEB_COOKIE: ${WEB_COOKIE:?see README.md}
 x-client-variables: &client-variables
   BRIDGES: to_shop_a@a.internal,to_shop_b@b.internal
-  WEB_COOKIE: example-cookie-of-the-web
+  WEB_COOKIE: ${WEB_COOKIE:?see README.md}
 
 services:
   shop:
     image: elixir:1.18
     volumes: [../..:/isthmus:ro]
     working_dir: /isthmus/examples/service
-    command: sh -c "mix local.hex --force && elixir --name shop@shop.internal --cookie example-cookie-of-the-shop shop.exs"
-    networks: { default: { aliases: [shop.internal] } }
+    command: sh -c "mix local.hex --force && elixir --name shop@shop.internal --cookie $SHOP_COOKIE shop.exs"
+    networks: { shop: { aliases: [shop.internal] } }
   bridge_a:
     <<: *node
     command: node ../../packages/isthmus/bin/isthmus.js run isthmus.yaml
     environment: { <<: *bridge-variables, BRIDGE_ID: a, BRIDGE_HOST: a.internal }
-    networks: { default: { aliases: [a.internal] } }
+    networks: { shop: { aliases: [a.internal] }, web: { aliases: [a.internal] } }
   bridge_b:
     <<: *node
     command: node ../../packages/isthmus/bin/isthmus.js run isthmus.yaml
     environment: { <<: *bridge-variables, BRIDGE_ID: b, BRIDGE_HOST: b.internal }
-    networks: { default: { aliases: [b.internal] } }
+    networks: { shop: { aliases: [b.internal] }, web: { aliases: [b.internal] } }
   mailer:
     <<: *node
     command: node mailer.mjs
     environment: *client-variables
+    networks: { web: {} }
   web:
     <<: *node
     command: node web.mjs
     environment: { <<: *client-variables, HOST: 0.0.0.0 }
+    networks: { web: {} }
     ports: ["127.0.0.1:8080:8080"]
+
+networks:
+  shop: {}
+  web: {}

@@ -1,4 +1,5 @@
 // Starts all three tiers on this machine, and restarts a program that ends, as a service manager would.
+// Here every program can see the shop's cookie in the process list. compose.yaml keeps them apart.
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -56,7 +57,6 @@ await Promise.all([
   keepRunning("shop", "elixir", ["--name", "shop@127.0.0.1", "--cookie", SHOP_COOKIE, "shop.exs"]),
   runBridge("a", adminPortA),
   runBridge("b", adminPortB),
-  // These two do not get the shop's cookie.
   keepRunning("web", process.execPath, ["web.mjs"], { WEB_COOKIE }),
   keepRunning("mailer", process.execPath, ["mailer.mjs"], { WEB_COOKIE }),
 ]);

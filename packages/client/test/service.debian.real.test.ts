@@ -92,18 +92,37 @@ it("one command starts a service that outlives its bridges and its Elixir node",
   expect(tiers.output.match(/^web \| ended.*/gm)).toEqual(["web | ended with 0"]);
 });
 
+const COOKIES = { SHOP_COOKIE: "the-cookie-of-the-shop", WEB_COOKIE: "the-cookie-of-the-web" };
+
+/** The services of compose.yaml, with the cookies that Compose would take from the shell. */
+function composedServices() {
+  const text = readFileSync(`${folder}compose.yaml`, "utf8").replace(
+    /\$\{(\w+):\?.*?\}|\$(\w+)/g,
+    (_, required, plain) => COOKIES[(required ?? plain) as keyof typeof COOKIES],
+  );
+  return parse(text, { merge: true }).services;
+}
+
+it.each(["web", "mailer"])("in compose.yaml, %s has neither the shop's cookie nor its network", (name) => {
+  const { shop, [name]: program } = composedServices();
+  expect(shop.command).toContain(COOKIES.SHOP_COOKIE);
+  expect(JSON.stringify(program)).not.toContain(COOKIES.SHOP_COOKIE);
+  expect(Object.keys(program.networks).filter((network) => network in shop.networks)).toEqual([]);
+});
+
 // Without a container engine: one host for each service, with the names, commands and variables of
 // compose.yaml.
 describeNetwork("in containers", () => {
   it("the tiers find each other by name, also after the shop is replaced", { timeout: 300_000 }, async () => {
-    const { services } = parse(readFileSync(`${folder}compose.yaml`, "utf8"), { merge: true });
+    const services = composedServices();
     const order = ["shop", "bridge_a", "bridge_b", "web"];
     const names = order
       .slice(0, 3)
-      .map((name, i) => [services[name].networks.default.aliases[0], `10.77.0.${11 + i}`]);
+      .map((name, i) => [services[name].networks.shop.aliases[0], `10.77.0.${11 + i}`]);
     const network = await startNetwork({ hosts: order.length, names: Object.fromEntries(names) });
     onTestFinished(() => network.stop());
     const hostOf = (name: string) => network.hosts[order.indexOf(name)]!;
+    await network.partition([hostOf("shop")], [hostOf("web")]);
     const start = (name: string) => {
       const [command] = /(elixir|node) [^"]*/.exec(services[name].command)!;
       const variables = { ...environment, ...services[name].environment };
