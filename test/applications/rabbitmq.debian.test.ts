@@ -116,7 +116,7 @@ describe.skipIf(sbin === undefined)(sbin === undefined ? MISSING : "RabbitMQ", (
     expect(records.some((record) => record instanceof NativeRecord)).toBe(false);
   });
 
-  it("the guide's plugin registers its name, and turns a throw into a result", async () => {
+  it("the guide's plugin registers its name, and returns an error whether it was thrown or returned", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-plugin-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     writeFileSync(join(folder, "team_api.erl"), fromGuide("erlang", "-module(team_api)"));
@@ -131,6 +131,16 @@ describe.skipIf(sbin === undefined)(sbin === undefined ? MISSING : "RabbitMQ", (
     expect(await call("erlang", "registered")).toContain(atom("team_api_ready"));
     expect(await call("team_api", "queues")).toMatchObject({ elements: [atom("ok"), expect.any(Array)] });
     expect(String(await call("team_api", "add_user", "guest", "guest"))).toContain("user_already_exists");
+
+    const validator = [
+      tuple(atom("validation_backend"), atom("rabbit_credential_validator_min_password_length")),
+      tuple(atom("min_length"), 30),
+    ];
+    await call("application", "set_env", atom("rabbit"), atom("credential_validator"), validator);
+    const outcomeOf = async (password: string): Promise<Term> =>
+      ((await call("team_api", "add_user", "ada", password)) as Tuple).elements[0]!;
+    expect(await outcomeOf("short")).toBe(atom("error"));
+    expect(await outcomeOf("long".repeat(10))).toBe(atom("ok"));
   });
 
   it("our rabbitmqctl status prints the same lines", async () => {

@@ -16,6 +16,7 @@ async function run(example: string, ports: Readonly<Record<number, number>>): Pr
   for (const [written, free] of Object.entries(ports)) text = text.replace(written, String(free));
   const file = new URL(`readme-example-${process.pid}-${examples.indexOf(example)}.ts`, import.meta.url);
   const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
+  vi.spyOn(console, "info").mockImplementation(() => undefined);
   writeFileSync(file, `${text}export {};\n`);
   try {
     await import(/* @vite-ignore */ file.href);

@@ -66,3 +66,22 @@ it("lets browsers retry, drops one that stops reading, and finishes its requests
   expect(await (await order).json()).toBe(7);
   expect(await web.exited).toMatchObject({ code: 0 });
 });
+
+it("tells the browser only that an item is sold out, and survives any other reason", async () => {
+  const { web, url, placing } = await start();
+  const answerTo = async (reason: Term): Promise<[number, unknown]> => {
+    const order = fetch(`${url}/orders?customer=Bob&item=pen`, { method: "POST" });
+    await expect.poll(() => placing).toHaveLength(1);
+    placing.pop()!(tuple(atom("error"), reason));
+    const response = await order;
+    return [response.status, await response.json()];
+  };
+
+  const hidden = [500, { error: "Internal server error." }];
+  expect(await answerTo(tuple(atom("invalid"), "the-hash-of-a-password"))).toEqual(hidden);
+  expect(await answerTo(tuple(atom("duplicate_of"), 2n ** 60n))).toEqual(hidden);
+  expect(await answerTo(atom("sold_out"))).toEqual([409, { error: "sold_out" }]);
+
+  await expect.poll(() => web.output).toContain(":duplicate_of");
+  expect(web.output).not.toContain("the-hash-of-a-password");
+});

@@ -8,6 +8,7 @@ checkout(Order) ->
     case isthmus_pool:try_call(billing_api, charge, [Order]) of
         {ok, {ok, Receipt}} -> {paid, Receipt};
         {ok, {error, declined}} -> ask_for_another_card;
+        {ok, {error, _}} -> may_have_paid;
         {error, {not_started, _}} -> try_again;
         {error, _} -> may_have_paid
     end.
