@@ -122,6 +122,8 @@ it.each(Object.entries(SCENES))("the programs of %s run", async (page, scene) =>
   for (const [written, here] of Object.entries((await instead?.()) ?? {}))
     text = text.replaceAll(written, here);
   text = text.replaceAll(/10\.0\.0\.\d+/g, "127.0.0.1");
+  // A trunk would still be logging after its test has ended.
+  text = text.replaceAll("logger: console", "logger: undefined");
   const file = `${root}test/interop/${page.replaceAll(/\W/g, "-")}-${process.pid}.ts`;
   const log = vi.spyOn(console, "log").mockImplementation(() => undefined);
   writeFileSync(file, text);
