@@ -50,7 +50,7 @@ export const tlsSideSchema = map(tlsSide);
 export const tlsSchema = map({
   ...tlsSide,
   check_names: about(
-    "Whether a node that connects must have a certificate for the host in its name. Without this, a node can claim any name, and rules with `from_nodes` cannot be enforced. Default: `false`.",
+    "Whether a node that connects must have a certificate for the host in its name. Without this, a node can claim any name, and rules with `from_nodes` cannot be enforced. With it, a node can still choose the part before the `@`. Default: `false`.",
     v.optional(flag),
   ),
   dial: about("Overrides the keys of `tls` for outgoing connections.", v.optional(tlsSideSchema)),
