@@ -1,31 +1,53 @@
 // Notices that the bridge lacks CPU time. It would otherwise see only slow and abandoned calls, and blame
-// their nodes.
+// their nodes or the network.
+//
+// The evidence is a timer that fires late. A busy machine causes a few long stalls. A container's CPU limit
+// instead pauses the bridge for a part of every 100 ms, so the timer is only a little late, but very often.
 
 import type { Clock, Timer } from "@isthmus/wire";
 
 const TICK_MS = 250;
-/** `IsthmusBusy` has the same threshold. */
-const LATE_MS = 200;
-/** A single stall is no lack of CPU time. A large reload causes one, and so does a laptop that sleeps. */
-const STALLING = { withinMs: 20_000, count: 3, totalMs: 2000 };
+const WITHIN_MS = 20_000;
+/** A delay above this is a stall, and a shorter one is a pause. */
+export const STALL_MS = 200;
+/** A single stall is no lack of CPU time, because a laptop that sleeps causes one. */
+const STALLING = { count: 3, totalMs: 2000 };
+/** A quarter of all ticks must be late, which takes longer than a start or a reload does. */
+const PAUSING = { count: 20, lateMs: 20 };
+/**
+ * A start or a reload with a large file stalls the bridge although it has a whole core. So the time for which
+ * it was running is subtracted from a stall, unless such stalls go on for longer than that work can take.
+ */
+const OWN_WORK = { lastsMs: 30_000, gapMs: 10_000 };
 
 export class LoopDelay {
   readonly #clock: Clock;
-  #stalls: { readonly at: number; readonly ms: number }[] = [];
+  readonly #cpuMs: () => number;
+  #delays: { readonly at: number; readonly ms: number }[] = [];
+  /** The latest series of stalls that followed each other closely. */
+  #series = { since: -Infinity, until: -Infinity };
   #timer: Timer | undefined;
 
-  constructor(clock: Clock) {
+  /** @param cpuMs how much CPU time the process has used so far */
+  constructor(clock: Clock, cpuMs: () => number = usedCpuMs) {
     this.#clock = clock;
+    this.#cpuMs = cpuMs;
     this.#wait();
   }
 
-  /** The longest recent delay of the event loop, but only while the loop keeps stalling. */
+  /**
+   * The longest recent delay of the event loop, but only while the bridge lacks CPU time. It exceeds
+   * {@link STALL_MS} only if the loop keeps stalling.
+   */
   get delayMs(): number | undefined {
     const delays = this.#recent().map(({ ms }) => ms);
-    const total = delays.reduce((sum, ms) => sum + ms, 0);
-    return delays.length >= STALLING.count && total >= STALLING.totalMs
-      ? Math.round(Math.max(...delays))
-      : undefined;
+    const stalls = delays.filter((ms) => ms > STALL_MS);
+    const stalledMs = stalls.reduce((sum, ms) => sum + ms, 0);
+    if (stalls.length >= STALLING.count && stalledMs >= STALLING.totalMs)
+      return Math.ceil(Math.max(...stalls));
+
+    const pauses = delays.filter((ms) => ms <= STALL_MS);
+    return pauses.length >= PAUSING.count ? Math.round(Math.max(...pauses)) : undefined;
   }
 
   close(): void {
@@ -33,15 +55,29 @@ export class LoopDelay {
   }
 
   #recent() {
-    return this.#stalls.filter(({ at }) => this.#clock.now() - at < STALLING.withinMs);
+    return this.#delays.filter(({ at }) => this.#clock.now() - at < WITHIN_MS);
   }
 
   #wait(): void {
     const due = this.#clock.now() + TICK_MS;
+    const cpuBefore = this.#cpuMs();
     this.#timer = this.#clock.after(TICK_MS, () => {
       const at = this.#clock.now();
-      if (at - due > LATE_MS) this.#stalls = [...this.#recent(), { at, ms: at - due }];
+      const ms = at - due > STALL_MS ? this.#stall(due, at, this.#cpuMs() - cpuBefore) : at - due;
+      if (ms > PAUSING.lateMs) this.#delays = [...this.#recent(), { at, ms }];
       this.#wait();
     });
   }
+
+  /** Notes a stall. @returns how much of it counts */
+  #stall(from: number, until: number, ranMs: number): number {
+    const since = from - this.#series.until < OWN_WORK.gapMs ? this.#series.since : from;
+    this.#series = { since, until };
+    return from - since > OWN_WORK.lastsMs ? until - from : until - from - ranMs;
+  }
+}
+
+function usedCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }
