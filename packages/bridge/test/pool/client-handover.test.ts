@@ -59,7 +59,8 @@ function scene({ hasClients = true } = {}) {
     own.table.spawnOn = spawnSleeper;
 
     const connection = { peer: shop.self, isReading: true };
-    const watcher = { connection, isOtp: true, runsOtp: async () => true, ask };
+    const probes = { ownMonitors: { barrier: async () => undefined } };
+    const watcher = { connection, probes, isOtp: true, runsOtp: async () => true, ask };
     return {
       id: "shop",
       node: { ...pgNode(own), creation: 200, spawn: (options) => own.table.spawn(options), flushed() {} },

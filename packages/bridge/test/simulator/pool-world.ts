@@ -25,7 +25,7 @@ const HELD_FOR_MOVED_SERVER = /only at priority|cannot serve \S+ to \S+ on \S+, 
 
 export class PoolWorld extends World {
   /** The periods in which calls may fail and broadcasts may be lost. */
-  readonly #excused: [from: number, to: number][] = [];
+  protected readonly excused: [from: number, to: number][] = [];
   /**
    * For each piece of the steady traffic, when it was sent and a function that says what went wrong with it.
    */
@@ -40,7 +40,7 @@ export class PoolWorld extends World {
 
   override async start(): Promise<void> {
     await super.start();
-    await this.#untilReady();
+    await this.untilReady();
   }
 
   override async run(): Promise<void> {
@@ -55,20 +55,21 @@ export class PoolWorld extends World {
       this.topology.maxWaitingBytes = STEADY_WAITING_BYTES;
       await complete(Promise.all(this.replicas.map((replica) => replica.reload())));
     }
-    await this.#untilReady();
+    await this.untilReady();
     // The promised times assume a network without delays of its own.
     network.jitter = 0;
     this.#startWork();
     for (let i = random.int(1, 2); i > 0; i--) {
       await runFor(random.pick([0, 0, 300]) * random.next());
-      await this.#disturb(random.pick(["upgrade", "upgrade", "scale down", "crash", "freeze"]));
+      this.#maySwap = new Set(this.callers());
+      await this.disturb();
     }
     await runFor(100);
     if (random.chance(0.5)) await this.#stopWithoutWaiting();
     this.#isWorking = false;
     await this.settle();
     for (const { at, rule, by, problem } of this.#steady)
-      if (problem() !== undefined && !this.#excused.some(([from, to]) => from <= at && at <= to))
+      if (problem() !== undefined && !this.excused.some(([from, to]) => from <= at && at <= to))
         this.history.violate(rule, `${problem()}, sent at ${at.toFixed(1)} ms`, by);
     if (this.history.logged.has("pool bridge evicted") && !this.history.faults.some(mayEvict))
       this.history.violate("no false eviction", "a healthy bridge was evicted");
@@ -79,27 +80,28 @@ export class PoolWorld extends World {
     return super.stop();
   }
 
-  async #disturb(event: string): Promise<void> {
+  /** One event under the steady traffic. It ends with a pool that is complete and ready. */
+  protected async disturb(): Promise<void> {
+    const event = random.pick(["upgrade", "upgrade", "scale down", "crash", "freeze"]);
     const replica = random.pick(this.replicas);
     const neighbour = this.replicas.find((one) => one !== replica && one.clusters === replica.clusters);
     const chosen = event === "scale down" && this.topology.size > 2 ? [replica, neighbour] : [replica];
     this.history.fault(event === "freeze" ? event : "bridge", `${event}: ${replica.label}`);
-    this.#maySwap = new Set(this.#callers());
     if (event === "crash") {
       // A trunk waits for its other end to come back, so to the callers' site a crash at the far site looks
       // like a freeze.
       const isFar = !replica.clusters.includes("shop");
-      this.#excused.push([now - 200, now + (isFar ? 1500 : 250)]);
+      this.excused.push([now - 200, now + (isFar ? 1500 : 250)]);
       await complete(replica.crash());
     } else if (event === "freeze") {
-      this.#excused.push([now - 200, now + 1500]);
+      this.excused.push([now - 200, now + 1500]);
       replica.freeze();
       await runFor(2000);
       await complete(replica.crash());
-    } else await complete(Promise.all(chosen.map((one, i) => this.#drain(one, i * 30 * random.next()))));
+    } else await complete(Promise.all(chosen.map((one, i) => this.drain(one, i * 30 * random.next()))));
     await runFor(20 + 200 * random.next());
     for (const one of chosen) await complete(one.start());
-    await this.#untilReady();
+    await this.untilReady();
   }
 
   /** Stops all other bridges of the callers' site while one bridge starts or reconnects. */
@@ -111,7 +113,7 @@ export class PoolWorld extends World {
     // Calls that are still in flight belong to the earlier events, which excuse less.
     this.#isWorking = false;
     await runFor(300);
-    this.#excused.push([now, Infinity]);
+    this.excused.push([now, Infinity]);
     this.#startWork();
 
     this.history.fault("bridge", `the others stop while ${returning.label} ${event}`);
@@ -129,17 +131,17 @@ export class PoolWorld extends World {
 
     this.#isWorking = false;
     for (const replica of others) await complete(replica.start());
-    await this.#untilReady();
+    await this.untilReady();
   }
 
   /**
    * A caller that has read the list earlier keeps using a bridge for a while after that bridge has begun to
    * stop.
    */
-  #straggle({ index }: Replica): void {
-    const beam = random.pick(this.#callers());
+  protected straggle({ index }: Replica, forMs = 800): void {
+    const beam = random.pick(this.callers());
     const by = new Worker(this, beam.spawn(), { largeShare: 0, oversizedShare: 0 });
-    for (let ms = 0; ms < 800; ms += 100)
+    for (let ms = 0; ms < forMs; ms += 100)
       after(ms, () => {
         const call = by.call({ name: this.#name(beam).name, node: atom(bridgeName("shop", index)) });
         const problem = () => (call.end?.how === "answered" ? undefined : "a late call was not answered");
@@ -147,21 +149,22 @@ export class PoolWorld extends World {
       });
   }
 
-  async #drain(replica: Replica, delay: number): Promise<void> {
+  /** @param pauseMs for how much longer a calling node is paused, which the stop waits for */
+  protected async drain(replica: Replica, delay: number, pauseMs = 0): Promise<void> {
     const { bridge, clusters } = replica;
     await sleep(delay);
-    if (clusters.includes("shop") && random.chance(0.3)) this.#straggle(replica);
+    if (clusters.includes("shop") && random.chance(0.3)) this.straggle(replica);
     const since = now;
     await bridge.drain(10_000);
     await bridge.close();
     // A call whose server lost its name never ends, and the bridge rightly waits for it.
     const isAwaited = this.history.sent.some(({ arrivals }) => arrivals[0]?.isUnregistered);
-    if (now - since > 2000 && !isAwaited)
+    if (now - since > 2000 + pauseMs && !isAwaited)
       this.history.violate("a quick stop", `the stop took ${now - since} ms`);
   }
 
   /** Waits as a rolling upgrade does. The next event may follow at once. */
-  async #untilReady(): Promise<void> {
+  protected async untilReady(): Promise<void> {
     const isReady = ({ bridge }: Replica): boolean =>
       bridge.status().pool.clusters.every(({ listedOn, unready }) => listedOn > 0 && unready === undefined);
     const isListed = (beam: Beam): boolean =>
@@ -171,7 +174,7 @@ export class PoolWorld extends World {
       bridge.status().pool.clusters.some(({ unready }) => HELD_FOR_MOVED_SERVER.test(unready ?? ""));
 
     const since = now;
-    while (!(this.#callers().every(isListed) && this.replicas.every(isReady))) {
+    while (!(this.callers().every(isListed) && this.replicas.every(isReady))) {
       // A bridge is held if a server moved while it started. That was before this wait.
       const allowedMs = this.replicas.some(isHeld) ? HOLD_MS : READY_MS;
       if (now - since > allowedMs) throw new Error("The pool did not become ready.");
@@ -179,7 +182,7 @@ export class PoolWorld extends World {
     }
   }
 
-  #callers(): Beam[] {
+  protected callers(): Beam[] {
     return [...this.beams.values()].filter(({ name }) => clusterOf(name) === "shop");
   }
 
@@ -202,7 +205,7 @@ export class PoolWorld extends World {
 
   #startWork(): void {
     this.#isWorking = true;
-    for (const beam of this.#callers()) this.#work(beam);
+    for (const beam of this.callers()) this.#work(beam);
   }
 
   /**

@@ -2,6 +2,7 @@
 import { startBridge } from "@isthmus/bridge";
 import { atom } from "@isthmus/etf";
 import { network } from "./network.ts";
+import { after, now } from "./time.ts";
 import { bridgeName, CLUSTERS, clusterOf, otherCluster } from "./topology.ts";
 import type { World } from "./world.ts";
 
@@ -79,10 +80,13 @@ export class Replica {
     for (const end of this.#ends()) end.cut();
   }
 
-  /** Lets nothing pass on the bridge's connections until it stops, as if it had frozen. */
-  freeze(): void {
-    for (const name of this.#names) network.frozen.add(name);
-    for (const end of this.#ends()) end.stalledUntil = end.other.stalledUntil = Number.POSITIVE_INFINITY;
+  /** Lets nothing pass on the bridge's connections for `ms` or until it stops, as if it had frozen. */
+  freeze(ms = Number.POSITIVE_INFINITY): void {
+    for (const name of this.#names) {
+      network.frozen.add(name);
+      if (Number.isFinite(ms)) after(ms, () => network.frozen.delete(name));
+    }
+    for (const end of this.#ends()) end.stalledUntil = end.other.stalledUntil = now + ms;
   }
 
   get #names(): string[] {
