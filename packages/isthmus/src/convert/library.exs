@@ -25,6 +25,9 @@ defmodule Library do
   def call(module, name, [], _) when {module, name} in [{Node, :self}, {Kernel, :node}], do: variable("RELEASE_NODE", nil)
   def call(:erlang, :binary_to_atom, [text | _], code), do: call(String, :to_atom, [text], code)
 
+  # Elixir 1.21 renames to_atom/1, but the Elixir that runs this script may be older.
+  def call(module, :to_unsafe_atom, [text], code) when module in [String, List], do: call(module, :to_atom, [text], code)
+
   def call(Kernel, :++, [left, right], _), do: List.wrap(left) ++ List.wrap(right)
   def call(Kernel, name, [left, right], _) when name in [:==, :===], do: equal?(left, right) or apply(Kernel, name, [left, right])
 

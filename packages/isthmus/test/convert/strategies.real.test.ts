@@ -137,3 +137,18 @@ it("checks all options, although a required one is a variable or is missing", as
     expect(topologies).toMatch(new RegExp(`^# .*${text}`, "m"));
   expect(parse(topologies).droplets.config).toEqual({ token: "${TOKEN}", tag_name: "a" });
 });
+
+it("reads to_unsafe_atom/1 of Elixir 1.21 as to_atom/1", async () => {
+  const source = (name: string) => `
+    host = System.get_env("HOST", "h")
+    peers = System.get_env("PEERS", "") |> String.split(",") |> Enum.map(&String.${name}/1)
+    config :libcluster, topologies: [
+      a: [strategy: Cluster.Strategy.Epmd, config: [hosts: [String.${name}("a@#{host}"), List.${name}(~c"b@h")]]],
+      b: [strategy: Cluster.Strategy.Epmd, config: [hosts: peers]]]`;
+  const [old, renamed] = await Promise.all([
+    converted(source("to_atom")),
+    converted(source("to_unsafe_atom")),
+  ]);
+  expect(parse(renamed.topologies).a.config.hosts).toEqual(["a@${HOST:-h}", "b@h"]);
+  expect(renamed.topologies).toBe(old.topologies);
+});
