@@ -167,6 +167,27 @@ describe("the strategy gossip", () => {
     expect(warnings()).toEqual(["node not in allowed_nodes"]);
   });
 
+  it.each(["app*@10.0.0.*", "*@10.*", "app@10.0.?.*"])("accepts only addresses for %s", async (pattern) => {
+    const { run, peer, receive } = await group({ allowedNodes: [pattern, "app@10.0.0.*.nip.io"] });
+    for (const name of ["evil@h", "app@10.0.0.evil.example", "app@10.0.0.5.6"])
+      await peer.send(encodeHeartbeat(name));
+    await receive("app@10.0.0.7", "app@10.0.0.8.nip.io");
+    expect(run.nodes()).toEqual(["app@10.0.0.7", "app@10.0.0.8.nip.io"]);
+    expect(run.logger.lines.findLast(({ level }) => level === "warn")?.fields).toMatchObject({
+      node: "app@10.0.0.evil.example",
+      reason: expect.stringContaining("add its name to allowed_nodes"),
+    });
+  });
+
+  it.each(["app@*", "*@*.*", "app@1*", "app@10.*.example", /^app@10\./])(
+    "accepts a host name for %s",
+    async (pattern) => {
+      const { run, receive } = await group({ allowedNodes: [pattern] });
+      await receive("app@10.web.example");
+      expect(run.nodes()).toEqual(["app@10.web.example"]);
+    },
+  );
+
   it("limits names and packets", async () => {
     const { run, peer, receive, warnings } = await group({ maxNodes: 2, maxPacketsPerSender: 4 });
     await receive("a@h", "b@h");
