@@ -32,7 +32,8 @@ export interface Nats {
   resume(): void;
   /** Kills the server. `start` will reuse the same port. Safe to call twice. */
   kill(): Promise<void>;
-  start(): Promise<void>;
+  /** @param options replace the options with which the server was started */
+  start(options?: Options): Promise<void>;
   /** Stops it, and removes its files. */
   stop(): Promise<void>;
 }
@@ -75,7 +76,8 @@ class RunningNats implements Nats {
     return this.#child?.output ?? "";
   }
 
-  async start(): Promise<void> {
+  async start(options?: Options): Promise<void> {
+    if (options !== undefined) writeFileSync(this.#file, configuration(options, this.#folder));
     const args = ["-a", "127.0.0.1", "-p", String(this.port), "-c", this.#file];
     // Retry, because an outgoing connection may be using the port for a moment.
     for (const end = Date.now() + 30_000; ; await sleep(200)) {

@@ -34,7 +34,7 @@ export function natsDialer(given: NatsDialerOptions): OpenWire {
   natsTarget(options);
   return async (signal, link) => {
     const subjects = names.dialing(options.site, options.peer, link);
-    const connection = await connectNats(options, signal, options.load);
+    const connection = await connectNats(given, signal, options.load);
     const wire = new NatsWire({
       connection,
       subjects,

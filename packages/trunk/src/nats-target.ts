@@ -4,7 +4,10 @@ import { requireShape } from "@isthmus/wire/internal";
 import { trunkError } from "./errors.ts";
 import { NATS_SHAPE } from "./option-shapes.ts";
 
-/** How to reach NATS. */
+/**
+ * How to reach NATS. The servers, the login and `tls` are read again for each attempt to connect, so a getter
+ * can supply short-lived credentials.
+ */
 export interface NatsOptions {
   /**
    * The servers of one NATS system, such as `nats://host:4222`. Use `tls://` to require encryption. A

@@ -1,9 +1,13 @@
 import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { makeCertificates, type SiteCertificate } from "../../../test/support/trunk-certificates.ts";
+import { TrunkAcceptor } from "../src/acceptor.ts";
 import { connectNats } from "../src/nats-client.ts";
+import { natsDialer } from "../src/nats-dialer.ts";
+import { startNatsListener } from "../src/nats-listener.ts";
 import { natsTarget } from "../src/nats-target.ts";
 import { webSocket } from "../src/ws-client.ts";
 
@@ -67,11 +71,15 @@ it("names the option for a private CA, over NATS and over WebSocket", async () =
   await expect(open(signal, "link")).rejects.toThrow("set tls.ca");
 });
 
-it("sends no password to a tls:// server that does not encrypt", async () => {
+it.each([
+  ["nats", () => import("nats")],
+  ["@nats-io/transport-node", () => import("nats-transport-node")],
+])("sends no password to a tls:// server that does not encrypt, with %s", async (_, load) => {
   const server = await startServer(createServer());
   const address = `tls://me:s3cret@127.0.0.1:${server.port}`;
-  await expect(connectNats({ servers: address }, signal)).rejects.toMatchObject({
+  await expect(connectNats({ servers: address }, signal, load)).rejects.toMatchObject({
     code: "TRUNK_UNREACHABLE",
+    message: expect.stringMatching(/does not offer TLS.*replace tls:\/\/ with nats:\/\//),
   });
   expect(server.received).toBe("");
 });
@@ -87,6 +95,56 @@ it("logs in to a server that starts TLS before its greeting", async () => {
   expect(server.received).toMatch(/"user":"me"/);
   expect(server.received).toMatch(/"pass":"s3\/cret"/);
   await connection.close();
+});
+
+describe("a renewed token is used for the next attempt", () => {
+  let token: string;
+  const login = (port: number) => ({
+    servers: `nats://127.0.0.1:${port}`,
+    get token() {
+      return token;
+    },
+  });
+
+  it("over WebSocket", async () => {
+    const seen: unknown[] = [];
+    const gateway = createHttpServer().on("upgrade", ({ headers }, socket) => {
+      seen.push(headers.authorization);
+      socket.end("HTTP/1.1 401 Unauthorized\r\n\r\n");
+    });
+    servers.push(gateway.listen(0, "127.0.0.1"));
+    await once(gateway, "listening");
+    const headers = {
+      get authorization() {
+        return token;
+      },
+    };
+    const open = webSocket({ url: `ws://127.0.0.1:${gateway.address().port}`, proxy: false, headers });
+    for (token of ["first", "second"]) await expect(open(signal, "link")).rejects.toThrow("401");
+    expect(seen).toEqual(["first", "second"]);
+  });
+
+  it("by the dialer of a NATS trunk", async () => {
+    const server = await startServer(createServer());
+    const open = natsDialer(Object.assign(login(server.port), { site: "north", peer: "south" }));
+    for (token of ["first", "second"]) {
+      (await open(signal, "link")).close();
+      expect(server.received).toContain(`"auth_token":"${token}"`);
+    }
+  });
+
+  it("by the listener of a NATS trunk", async () => {
+    const tcp = createServer();
+    const server = await startServer(tcp);
+    const connected = once(tcp, "connection");
+    const more = { acceptor: new TrunkAcceptor({ site: "south" }), backoff: { firstMs: 5, maxMs: 5 } };
+    token = "first";
+    await using _listener = await startNatsListener(Object.assign(login(server.port), more));
+
+    token = "second";
+    (await connected)[0].destroy();
+    await expect.poll(() => server.received, { timeout: 30_000 }).toContain('"auth_token":"second"');
+  });
 });
 
 describe("an address", () => {

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { OpenWire, TrunkLink, TrunkStatus } from "@isthmus/trunk";
+import type { NatsListener, OpenWire, TrunkLink, TrunkStatus } from "@isthmus/trunk";
 import { dialTrunk, startNatsListener, startWebSocketListener, TrunkAcceptor } from "@isthmus/trunk";
 import type { Clock, Logger } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
@@ -29,6 +29,8 @@ interface Linked {
   readonly open: OpenWire[];
 }
 
+type Listener = Pick<NatsListener, "close" | "failure">;
+
 /** The trunks to all other sites. There is one link for each pair of joined clusters. */
 export class Sites {
   readonly site: string;
@@ -36,7 +38,7 @@ export class Sites {
   readonly #acceptor: TrunkAcceptor;
   readonly #decoyKey = randomBytes(32);
   readonly #links = new Map<RemoteCluster, Linked>();
-  readonly #listeners = new Map<string, { readonly options: unknown; close(): Promise<void> }>();
+  readonly #listeners = new Map<string, { readonly options: unknown; readonly listener: Listener }>();
 
   constructor(options: SitesOptions) {
     this.site = options.site;
@@ -49,11 +51,16 @@ export class Sites {
   }
 
   status(): TrunkStatus[] {
-    return Array.from(this.#links.values(), ({ trunk }) => trunk.status());
+    return Array.from(this.#links.keys(), (cluster) => this.statusOf(cluster)!);
   }
 
   statusOf(cluster: RemoteCluster): TrunkStatus | undefined {
-    return this.#links.get(cluster)?.trunk.status();
+    const linked = this.#links.get(cluster);
+    if (linked === undefined) return undefined;
+    const status = linked.trunk.status();
+    const awaitsSite =
+      status.state !== "up" && linked.open.length === 0 && !this.#options.people.has(cluster.joined.id);
+    return awaitsSite ? { ...status, lastReason: this.#withNatsFailure(status.lastReason) } : status;
   }
 
   /**
@@ -90,7 +97,17 @@ export class Sites {
   async close(): Promise<void> {
     for (const [cluster, { trunk }] of this.#links) this.#close(cluster, trunk);
     this.#acceptor.close();
-    await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.close()));
+    await Promise.all(Array.from(this.#listeners.values(), ({ listener }) => listener.close()));
+  }
+
+  /** A link that waits for the other site makes no attempts, so only the listener knows if NATS fails. */
+  #withNatsFailure(reason: TrunkStatus["lastReason"]): TrunkStatus["lastReason"] {
+    const failure = this.#listeners.get("nats")?.listener.failure;
+    if (failure === undefined) return reason;
+    // A site that may connect over WebSocket can be away for a reason of its own.
+    if (reason !== undefined && this.#listeners.has("listen"))
+      return { code: reason.code, message: `${reason.message} ${failure.message}` };
+    return { code: failure.code, message: failure.message };
   }
 
   /**
@@ -107,15 +124,15 @@ export class Sites {
   async #listen<T>(
     key: string,
     options: T | undefined,
-    start: (options: T) => Promise<{ close(): Promise<void> }>,
+    start: (options: T) => Promise<Listener>,
   ): Promise<void> {
     const known = this.#listeners.get(key);
     if (isDeepStrictEqual(known?.options, options)) return;
     this.#listeners.delete(key);
-    await known?.close();
+    await known?.listener.close();
     if (options === undefined) return;
     const listener = await start(options);
-    this.#listeners.set(key, { options, close: () => listener.close() });
+    this.#listeners.set(key, { options, listener });
     if (this.#acceptor.closed) await listener.close();
   }
 
