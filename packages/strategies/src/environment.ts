@@ -12,7 +12,7 @@ const STRATEGY = "LIBCLUSTER_STRATEGY";
  * The environment variables that the skycluster library reads and the Gigalixir platform sets. Each row also
  * has the variable's strategy, option and type.
  */
-const VARIABLES = [
+export const VARIABLES = [
   ["LIBCLUSTER_MULTICAST_PORT", "gossip", "port", "integer"],
   ["LIBCLUSTER_MULTICAST_PORT_IF_ADDR", "gossip", "if_addr", "string"],
   ["LIBCLUSTER_MULTICAST_ADDR", "gossip", "multicast_addr", "string"],

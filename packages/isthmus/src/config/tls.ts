@@ -40,7 +40,7 @@ const tlsSide = {
     v.optional(textOf("OpenSSL cipher names, separated by colons")),
   ),
   honor_cipher_order: about(
-    "Whether the server's cipher order takes precedence over the client's. Default: `false`.",
+    "Whether the server's cipher order takes precedence over the client's. Default: `true`.",
     v.optional(flag),
   ),
   dhparam: about("A PEM file with Diffie-Hellman parameters.", v.optional(filePath)),
