@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
+import type { SiteCertificate } from "./trunk-certificates.ts";
 
 /**
  * A service instance in the format of Consul's agent API: `{ ID, Name, Address, Port, Tags, Meta, Check }`.
@@ -16,6 +17,8 @@ export type ServiceEntry = Readonly<Record<string, unknown>> & { readonly Name: 
  */
 export interface Consul {
   readonly url: string;
+  /** If Consul was started with `tls`, a second URL, which requires a client certificate of the same CA. */
+  readonly httpsUrl: string;
   /** A token with all permissions. */
   readonly token: string;
   readonly output: string;
@@ -42,12 +45,15 @@ const ROOT_TOKEN = "0b7e1c2a-5c1b-4f3e-9a55-2f6a1de0c001";
 /** Starts Consul and waits until it is the leader. @throws if it is not installed or does not start */
 export async function startConsul({
   datacenter = "dc1",
+  tls,
 }: {
   readonly datacenter?: string;
+  readonly tls?: SiteCertificate;
 } = {}): Promise<Consul> {
   const program = requireConsul();
   const [http, server, lan, wan] = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
-  const consul = new RunningConsul(program, datacenter, { http, server, lan, wan });
+  const https = tls === undefined ? -1 : await freePort();
+  const consul = new RunningConsul(program, datacenter, { http, https, server, lan, wan }, tls);
   await consul.start();
   return consul;
 }
@@ -67,6 +73,7 @@ function requireConsul(): string {
 
 interface Ports {
   readonly http: number;
+  readonly https: number;
   readonly server: number;
   readonly lan: number;
   readonly wan: number;
@@ -74,14 +81,18 @@ interface Ports {
 
 class RunningConsul implements Consul {
   readonly url: string;
+  readonly httpsUrl: string;
   readonly token = ROOT_TOKEN;
   readonly ports: Ports;
   readonly #program: string;
   readonly #datacenter: string;
+  readonly #tls: SiteCertificate | undefined;
   #child: OwnedProcess | undefined;
 
-  constructor(program: string, datacenter: string, ports: Ports) {
+  constructor(program: string, datacenter: string, ports: Ports, tls: SiteCertificate | undefined) {
     this.url = `http://127.0.0.1:${ports.http}`;
+    this.httpsUrl = `https://127.0.0.1:${ports.https}`;
+    this.#tls = tls;
     this.ports = ports;
     this.#program = program;
     this.#datacenter = datacenter;
@@ -140,7 +151,8 @@ class RunningConsul implements Consul {
   async #launch(): Promise<OwnedProcess> {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-consul-"));
     const file = join(folder, "consul.json");
-    writeFileSync(file, JSON.stringify(this.#configuration()));
+    for (const [name, pem] of Object.entries(this.#tls ?? {})) writeFileSync(join(folder, name), pem);
+    writeFileSync(file, JSON.stringify(this.#configuration(folder)));
     const args = ["agent", "-dev", `-config-file=${file}`, "-log-level=warn"];
     const child = await OwnedProcess.start(`consul ${this.#datacenter}`, this.#program, args, {});
     void child.exited.then(() => rmSync(folder, { recursive: true, force: true }));
@@ -148,16 +160,22 @@ class RunningConsul implements Consul {
     return child;
   }
 
-  #configuration(): object {
-    const { http, server, lan, wan } = this.ports;
+  #configuration(folder: string): object {
+    const { http, https, server, lan, wan } = this.ports;
     return {
       datacenter: this.#datacenter,
       node_name: `agent-${this.#datacenter}`,
       bind_addr: "127.0.0.1",
       client_addr: "127.0.0.1",
       disable_update_check: true,
-      ports: { http, server, serf_lan: lan, serf_wan: wan, dns: -1, grpc: -1 },
+      ports: { http, https, server, serf_lan: lan, serf_wan: wan, dns: -1, grpc: -1 },
       acl: { enabled: true, default_policy: "deny", tokens: { master: this.token, agent: this.token } },
+      ...(this.#tls && {
+        verify_incoming_https: true,
+        ca_file: join(folder, "ca"),
+        cert_file: join(folder, "cert"),
+        key_file: join(folder, "key"),
+      }),
     };
   }
 

@@ -5,6 +5,7 @@ import { Cookie } from "@isthmus/dist-handshake";
 import { atom, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { isMissing, readCookie } from "./config/cookie.ts";
+import { withMountAdvice } from "./config/named-file.ts";
 
 /** How to reach a node. */
 export type NodeAccess = Pick<NodeOptions, "cookie" | "resolver" | "tls" | "showValuesInErrors">;
@@ -28,7 +29,9 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
   const value = process.env[COOKIE_VARIABLE];
   const given = file !== undefined ? { file } : value ? value : { home: true as const };
   try {
-    return readCookie(given, { file: "", env: process.env, readCookieFile: Cookie.fromFile });
+    return withMountAdvice(`pass the cookie in ${variable} instead`, () =>
+      readCookie(given, { file: "", env: process.env, readCookieFile: Cookie.fromFile }),
+    );
   } catch (error) {
     if (file !== undefined || !isMissing(error)) throw error;
     const { code, context, cause } = error;

@@ -17,6 +17,12 @@ export interface StrategyDefinition<S extends OptionSchemas> {
   readonly options: S;
   /** Creates the strategy. Throws `STRATEGY_OPTIONS_INVALID` for options that contradict each other. */
   create(options: OptionsOf<S>): Strategy;
+  /**
+   * For a strategy with certificate options: if it would use no `https://` URL, returns the name of the
+   * option that sets the URL.
+   * @internal
+   */
+  unencrypted?(options: OptionsOf<S>): string | undefined;
 }
 
 /** Creates strategies of one kind. */
@@ -34,6 +40,8 @@ export interface StrategyFactory<S extends OptionSchemas = OptionSpecs> {
    * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
    */
   from(options: Readonly<Record<string, unknown>>): Strategy;
+  /** {@link StrategyDefinition.unencrypted} for options that `from` accepts. @internal */
+  unencrypted?(options: Readonly<Record<string, unknown>>): string | undefined;
 }
 
 /**
@@ -66,5 +74,7 @@ export function defineStrategy<const S extends OptionSchemas>(
     options: specs,
     accepts: (option: string) => names.has(option),
     from,
+    unencrypted: (given: Readonly<Record<string, unknown>>) =>
+      definition.unencrypted?.(readOptions(strategyName, specs, given)),
   });
 }

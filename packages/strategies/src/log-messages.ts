@@ -27,6 +27,11 @@ export const STRATEGIES_LOG = {
   "connection lost": {
     meaning: "A discovered node has disconnected. It will be dialed again.",
   },
+  "consul variable ignored": {
+    meaning:
+      "The token, certificate or key file that `variable` names cannot be used, so requests to Consul are sent without it.",
+    advice: "Correct the file as `reason` says. If Consul does not need it, unset the variable.",
+  },
   "deregistration failed": {
     meaning: "This node's entry could not be removed from Consul or etcd. It will expire after its TTL.",
   },

@@ -17,15 +17,16 @@ export interface OptionFacts {
   readonly description?: string;
   /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
   readonly aliases?: readonly string[];
-  /** Whether errors must hide the option's value. */
+  /** Whether errors must hide the option's value. A configuration may then take it from a file. */
   readonly secret?: boolean;
   /**
    * Tells the configuration loader to treat the value specially:
    * - `"path"`: a relative path is resolved against the configuration file's folder.
    * - `"command"`: the path of the command's program is resolved in the same way.
    * - `"textMap"`: numbers in the map are kept exactly as they are written in the file.
+   * - `"overrides"`: maps inside the value set the strategy's other options again.
    */
-  readonly holds?: "path" | "command" | "textMap";
+  readonly holds?: "path" | "command" | "textMap" | "overrides";
 }
 
 /** Attaches the description that editors, `isthmus explain` and the reference show. */

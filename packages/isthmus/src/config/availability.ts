@@ -1,6 +1,15 @@
 // The `high_availability` section: the lease that decides which of several bridges is active.
 import { createHmac, randomBytes } from "node:crypto";
-import { about, databaseConfig, filePath, oneOf, port, seconds, textOf } from "@isthmus/strategies/internal";
+import {
+  about,
+  databaseConfig,
+  filePath,
+  isHttps,
+  oneOf,
+  port,
+  seconds,
+  textOf,
+} from "@isthmus/strategies/internal";
 import { type Clock, type Logger, type OptionPath, silentLogger, systemClock } from "@isthmus/wire";
 import * as v from "valibot";
 import { type ConsulLeaseOptions, consulLease } from "../lease/consul.ts";
@@ -9,6 +18,7 @@ import type { Lease } from "../lease/lease.ts";
 import { postgresLease } from "../lease/postgres.ts";
 import type { ConfigReader } from "./reader.ts";
 import { fieldsOf, map, secret, withoutUndefined } from "./schema-types.ts";
+import { withoutHttps } from "./unused-tls.ts";
 
 const database = map({
   url: about(
@@ -31,7 +41,7 @@ const database = map({
 
 export const leaseSchema = map({
   lease: about(
-    "The service that keeps the lease: `consul`, `kubernetes` or `postgres`. `postgres` needs the npm package `pg`.",
+    "The service that keeps the lease: `consul`, `kubernetes` or `postgres`. `postgres` needs the npm package `pg`. `consul` takes a client certificate from `CONSUL_CLIENT_CERT` and `CONSUL_CLIENT_KEY`, and reads none of Consul's other variables.",
     oneOf(["consul", "postgres", "kubernetes"]),
   ),
   name: about(
@@ -63,7 +73,7 @@ export const leaseSchema = map({
     v.optional(textOf("the name of a namespace")),
   ),
   ca: about(
-    "The certificate authority (CA) that signed the lease service's certificate. Default: the system's CAs for `consul`, and the service account's CA for `kubernetes`.",
+    "The certificate authority (CA) that signed the lease service's certificate. It applies only to an `https://` URL. Default: the system's CAs for `consul`, and the service account's CA for `kubernetes`.",
     v.optional(filePath),
   ),
   database: about(
@@ -147,12 +157,14 @@ export function readAvailability(reader: ConfigReader, given: LeaseInput): Avail
 function consul(reader: ConfigReader, given: LeaseInput): Partial<ConsulLeaseOptions> {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
+  if (!isHttps(given.url)) warnOfUnusedCa(reader, given);
   return fieldsOf<ConsulLeaseOptions>()({ url: given.url, token, ca });
 }
 
 function kubernetes(reader: ConfigReader, given: LeaseInput): Partial<KubernetesLeaseOptions> {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
+  if (given.url !== undefined && !isHttps(given.url)) warnOfUnusedCa(reader, given);
   // the token file is not read now, because it may not exist on the machine that checks the configuration
   const tokenFile = given.token_file === undefined ? undefined : reader.path(given.token_file);
   return fieldsOf<KubernetesLeaseOptions>()({
@@ -162,6 +174,10 @@ function kubernetes(reader: ConfigReader, given: LeaseInput): Partial<Kubernetes
     ca,
     namespace: given.namespace,
   });
+}
+
+function warnOfUnusedCa(reader: ConfigReader, { ca }: LeaseInput): void {
+  if (ca !== undefined) reader.warn([...AT, "ca"], withoutHttps("url"), "no_effect");
 }
 
 function postgres(reader: ConfigReader, given: LeaseInput): object {

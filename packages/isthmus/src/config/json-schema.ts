@@ -1,7 +1,9 @@
 import type * as v from "valibot";
 import { STRATEGY_FACTS } from "../reference/strategies.ts";
 import { ACCEPT_HELP, ACCEPT_KEY } from "./accepted-warnings.ts";
+import { secretFile } from "./schema-types.ts";
 import type { Shape } from "./shapes.ts";
+import { takesFile } from "./strategy-secrets.ts";
 
 type JsonSchema = Readonly<Record<string, unknown>>;
 
@@ -39,7 +41,7 @@ export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
 function topology(): JsonSchema {
   const cases = STRATEGY_FACTS.map(({ name, modules, options }) => {
     const properties = options.flatMap(({ name: option, aliases, shape, description }) =>
-      [option, ...aliases].map((key) => [key, { ...convert(shape), description }]),
+      [option, ...aliases].map((key) => [key, { ...strategyOption(shape), description }]),
     );
     return {
       if: { properties: { strategy: { enum: [name, ...modules] } }, required: ["strategy"] },
@@ -48,6 +50,11 @@ function topology(): JsonSchema {
     };
   });
   return { type: "object", allOf: cases };
+}
+
+function strategyOption(shape: Shape): JsonSchema {
+  if (takesFile(shape) !== "value") return convert(shape);
+  return { anyOf: [convert(shape), convert(secretFile as unknown as Shape)] };
 }
 
 function convert(part: Shape): JsonSchema {

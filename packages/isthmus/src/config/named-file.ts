@@ -1,6 +1,6 @@
 // Reads configuration files, and the certificates and secrets that they name, within size limits.
 import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
-import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
+import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { decodeText, limitAdvice } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import { configInvalid } from "./problem.ts";
@@ -24,11 +24,30 @@ export const readNamedFile: ReadNamedFile = (path, { checkPermissions }) => {
   const { bytes } = read(path, `The file ${path}`, MAX_NAMED_MIB, constants.O_NONBLOCK, (stats) => {
     if (!stats.isFile()) throw unreadable(path, `The file ${path} is not a regular file.`);
     if (checkPermissions && process.platform !== "win32" && (stats.mode & 0o077) !== 0)
-      throw unreadable(path, `The file ${path} must be accessible by its owner only. Run: chmod 400 ${path}`);
+      throw isthmusError(
+        "CONFIG_UNREADABLE",
+        `The file ${path} must be accessible by its owner only. Run: chmod 400 ${path}`,
+        { context: { file: path, mode: `0${(stats.mode & 0o777).toString(8)}` } },
+      );
   });
   // remove a byte order mark, which would keep OpenSSL from reading the file
   return bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? bytes.subarray(3) : bytes;
 };
+
+/**
+ * Calls `read`, and adds a second remedy to its error if other users can access a secret's file. Docker and
+ * Kubernetes mount secrets read-only, so `chmod` fails there.
+ * @param remedy what works instead in the place that names the file
+ */
+export function withMountAdvice<T>(remedy: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!isIsthmusError(error) || error.context["mode"] === undefined) throw error;
+    const { code, message, context } = error;
+    throw new IsthmusError(code, `${message} (if the file is mounted read-only, ${remedy})`, { context });
+  }
+}
 
 /**
  * Reads a secret that a command was given. It may be a pipe, as in `<(pass show prod)`.

@@ -25,6 +25,11 @@ export interface Shape extends OptionFacts {
   readonly requirement?: unknown;
 }
 
+/** The special kind of value that a strategy's option holds, if any. */
+export function holdsOf(schema: v.GenericSchema | Shape): Shape["holds"] {
+  return ((schema as Shape).wrapped ?? (schema as Shape)).holds;
+}
+
 /** The keys that the map at `path` may have. */
 export function keysAt(schema: v.GenericSchema, path: OptionPath): string[] {
   return shapesAt(schema, path).flatMap(({ entries = {} }) => Object.keys(entries));

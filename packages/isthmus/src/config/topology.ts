@@ -12,6 +12,8 @@ import * as v from "valibot";
 import type { ConfigReader } from "./reader.ts";
 import { camelCased, map } from "./schema-types.ts";
 import { strategyOptions } from "./strategy-options.ts";
+import { withSecretsRead } from "./strategy-secrets.ts";
+import { warnOfUnusedTls } from "./unused-tls.ts";
 
 const guard = Object.fromEntries(Object.entries(GUARD_OPTIONS).map(([key, one]) => [snakeCase(key), one]));
 
@@ -75,8 +77,11 @@ async function readOptions(
 ): Promise<TopologyConfig["config"]> {
   try {
     const factory = await loadStrategy(name);
-    const options = strategyOptions(reader, factory.options ?? {}, config, [...path, "config"]);
+    const at = [...path, "config"];
+    const given = withSecretsRead(reader, factory, config, at);
+    const options = strategyOptions(reader, factory.options ?? {}, given, at);
     factory.from(options);
+    warnOfUnusedTls(reader, factory, options, at);
     if (canBeDialed || !ANNOUNCING.includes(factory.strategyName)) return options;
     return { ...options, announce: options["announce"] ?? false };
   } catch (error) {

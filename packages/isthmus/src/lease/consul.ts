@@ -1,8 +1,12 @@
 import { askConsul, type ConsulAnswer, type ConsulRequest } from "@isthmus/strategies/consul";
+import { VariableFiles } from "@isthmus/strategies/internal";
+import { silentLogger } from "@isthmus/wire";
+import { guardedLogger } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
 import { type LeaseObject, withVersion } from "./record.ts";
 import { type RecordApi, RecordStore, requestTimeouts } from "./record-store.ts";
+import { leaseRemedies } from "./remedies.ts";
 
 /** How to reach the Consul agent that keeps the lease. */
 export interface ConsulLeaseOptions extends LeaseOptions {
@@ -15,11 +19,17 @@ export interface ConsulLeaseOptions extends LeaseOptions {
 }
 
 const SERVICE = { name: "Consul", advice: {} };
+const REMEDIES = leaseRemedies(
+  "Check the environment variables CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY, and that both files can be read.",
+);
 
 /**
  * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its
  * record with check-and-set, so only one of two concurrent writes succeeds. Consul's sessions are not used,
  * because they need 10 to 30 seconds to notice a crash.
+ *
+ * The client certificate comes from `CONSUL_CLIENT_CERT` and `CONSUL_CLIENT_KEY`. Consul's other variables
+ * are not read, because contenders that they sent to different Consuls would all hold the lease.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function consulLease(options: ConsulLeaseOptions): Lease {
@@ -49,9 +59,11 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
     );
   }
   const key = `isthmus/lease/${name}`;
+  const files = new VariableFiles(guardedLogger(options.logger ?? silentLogger));
+  const clientFiles = () => files.clientFiles();
   const ask = (request: ConsulRequest): Promise<ConsulAnswer> =>
     askConsul(
-      { baseUrl: url, token: options.token, ca: options.ca },
+      { baseUrl: url, token: options.token, ca: options.ca, clientFiles, remedies: REMEDIES },
       { ...requestTimeouts(ttlMs), ...request },
     );
   return {

@@ -3,6 +3,7 @@ import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
 import { type RecordApi, RecordStore, requestTimeouts } from "./record-store.ts";
+import { leaseRemedies } from "./remedies.ts";
 
 /** How to reach the Kubernetes API. The defaults work inside any pod. */
 export interface KubernetesLeaseOptions extends LeaseOptions {
@@ -31,6 +32,9 @@ const SERVICE = {
     404: " Check the namespace.",
   },
 };
+const REMEDIES = leaseRemedies(
+  "A lease can log in only with a token, so set url to a server that accepts one.",
+);
 
 /**
  * A lease stored in a Kubernetes `Lease` object (`coordination.k8s.io/v1`). It works like client-go's leader
@@ -74,6 +78,7 @@ function access(options: KubernetesLeaseOptions, ttlMs: number): ApiAccess {
       tokenFile,
       ca,
       serviceAccountPath,
+      remedies: REMEDIES,
       ...requestTimeouts(ttlMs),
     });
   } catch (cause) {

@@ -22,6 +22,7 @@ import { nomad } from "@isthmus/strategies/nomad";
 import { postgres } from "@isthmus/strategies/postgres";
 import { rancher } from "@isthmus/strategies/rancher";
 import type { Shape } from "../config/schema-types.ts";
+import { takesFile } from "../config/strategy-secrets.ts";
 import type { KeyFact } from "./keys.ts";
 
 /** An option of a strategy. */
@@ -40,9 +41,12 @@ function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFac
   const shape = schema as unknown as Shape;
   const { aliases = [], description = "" } = schema;
   const given = Array.isArray(shape.default) ? `[${shape.default.join(", ")}]` : shape.default;
+  const place = takesFile(schema);
   const parts = [
     shape.type !== "optional" && "Required.",
     description,
+    place !== undefined &&
+      `In a configuration file, ${place === "value" ? "it" : place} can be \`{ file: PATH }\`.`,
     given !== undefined && typeof given !== "object" && `Default: \`${given}\`.`,
     aliases.length > 0 && `Also ${quoted(aliases)}.`,
   ];

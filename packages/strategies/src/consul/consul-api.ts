@@ -1,8 +1,10 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { strategiesError } from "../errors.ts";
+import type { Remedies } from "../http/advice.ts";
 import { httpRequest, urlAt } from "../http/http-client.ts";
 import { readTls } from "../http/tls-files.ts";
 import { asObject, asText, type JsonObject } from "../json.ts";
+import type { ClientFiles } from "./variable-files.ts";
 
 /** A Consul agent or server, and the credentials for it. */
 export interface ConsulAccess {
@@ -15,7 +17,13 @@ export interface ConsulAccess {
   readonly certFile?: string | undefined;
   /** The path of that certificate's private key. */
   readonly keyFile?: string | undefined;
+  /** Chooses those two files for each HTTPS request, in place of `certFile` and `keyFile`. @internal */
+  readonly clientFiles?: () => ClientFiles;
+  /** The name that the agent's certificate must have. @default the URL's host */
+  readonly servername?: string | undefined;
   readonly rejectUnauthorized?: boolean;
+  /** The advice in errors, for a caller that is not a strategy. @internal */
+  readonly remedies?: Remedies;
 }
 
 /** A request to Consul's HTTP API. `path` is the part after `/v1`. */
@@ -47,17 +55,19 @@ export interface ConsulAnswer {
  * @throws IsthmusError `HTTP_FAILED`, `HTTP_STATUS`, `HTTP_BODY_INVALID`, `DISCOVERY_FAILED`
  */
 export async function askConsul(access: ConsulAccess, request: ConsulRequest): Promise<ConsulAnswer> {
-  const { baseUrl, token, ca, certFile, keyFile, rejectUnauthorized = true } = access;
+  const { baseUrl, token, ca, certFile, keyFile, servername, rejectUnauthorized = true, remedies } = access;
   const { path, method = "GET", query = {}, body, accept = [], timeoutMs = 10_000, signal } = request;
   const url = urlAt(baseUrl, `/v1${path}`, query);
-  const client = url.protocol === "https:" ? { certFile, keyFile } : {};
+  const client = url.protocol === "https:" ? (access.clientFiles?.() ?? { certFile, keyFile }) : {};
   const { cert, key } = await readTls(client);
   const answer = await httpRequest({
     url,
     method,
     timeoutMs,
     abortsAfterMs: request.abortsAfterMs,
+    remedies,
     rejectUnauthorized,
+    servername,
     ca,
     cert,
     key,
@@ -83,7 +93,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
     if (status > 299) throw refused(status, path, text, retryAfter);
     throw strategiesError(
       "HTTP_BODY_INVALID",
-      `Consul's answer to /v1${path} is not JSON. Check that base_url points to Consul.`,
+      `Consul's answer to /v1${path} is not JSON. Check that the URL points to Consul.`,
       { cause, context: { path } },
     );
   }

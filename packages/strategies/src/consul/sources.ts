@@ -1,4 +1,3 @@
-import { accessSync, constants } from "node:fs";
 import * as v from "valibot";
 import { optionInvalid } from "../errors.ts";
 import { isObject } from "../json.ts";
@@ -9,6 +8,7 @@ import { readTextFileSync } from "../text-file.ts";
 import type { ConsulAccess } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
 import type { MultisiteLookup } from "./multisite.ts";
+import type { VariableFiles } from "./variable-files.ts";
 
 /** The name of a service, or the ID of one instance. Only Consul's `agent` API supports IDs. */
 export type ServiceOption = string | { readonly name: string } | { readonly id: string };
@@ -31,7 +31,7 @@ export const SOURCE_OPTIONS = {
     v.optional(text),
   ),
   accessToken: about(
-    "The ACL token. It needs the permissions `service:read` and `node:read`. Default: `CONSUL_HTTP_TOKEN`.",
+    "The ACL token. It needs the permissions `service:read` and `node:read`. Default: `CONSUL_HTTP_TOKEN`, or else the content of the file in `CONSUL_HTTP_TOKEN_FILE`, if that file is usable.",
     v.optional(text),
     { secret: true },
   ),
@@ -56,12 +56,16 @@ export const SOURCE_OPTIONS = {
     v.optional(filePath),
   ),
   certFile: about(
-    "A PEM file with a client certificate. Default: `CONSUL_CLIENT_CERT`, if that file can be read.",
+    "A PEM file with a client certificate. Default: `CONSUL_CLIENT_CERT`, if that file is usable.",
     v.optional(filePath),
   ),
   keyFile: about(
-    "A PEM file with the client certificate's private key. Default: `CONSUL_CLIENT_KEY`, if that file can be read.",
+    "A PEM file with the client certificate's private key. Default: `CONSUL_CLIENT_KEY`, if that file is usable.",
     v.optional(filePath),
+  ),
+  tlsServerName: about(
+    "The name that the agent's certificate must have, such as `server.dc1.consul`. Default: `CONSUL_TLS_SERVER_NAME`, or the host in the URL.",
+    v.optional(text),
   ),
   disableVerifySsl: about("Set to `true` to accept any server certificate.", v.optional(flag), {
     aliases: ["disable_verify_ssl?"],
@@ -89,17 +93,23 @@ export interface ConsulSources {
 }
 
 /** Reads the entries of `list_using`. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
-export function readSources(entries: readonly ListUsing[], common: SourceOptions): ConsulSources {
+export function readSources(
+  entries: readonly ListUsing[],
+  common: SourceOptions,
+  files: VariableFiles,
+): ConsulSources {
   const lookups: ConsulLookup[] = [];
   const multisites: MultisiteLookup[] = [];
   for (const entry of entries) {
     const [using, given] = readEntry(entry);
     if (using !== "multisite") {
-      lookups.push(lookup(using, merge(common, readOptions(`consul (${using})`, SOURCE_OPTIONS, given))));
+      lookups.push(
+        lookup(using, merge(common, readOptions(`consul (${using})`, SOURCE_OPTIONS, given)), files),
+      );
       continue;
     }
     const { datacenters, endpoints, ...own } = readOptions("consul (multisite)", MULTISITE_OPTIONS, given);
-    const inner = readSources(endpoints, merge(common, own));
+    const inner = readSources(endpoints, merge(common, own), files);
     if (inner.multisites.length > 0) {
       throw optionInvalid(
         "consul",
@@ -108,7 +118,7 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
       );
     }
     const all = datacenters.length === 1 && /^:?all$/.test(datacenters[0]!);
-    if (all) multisites.push({ access: access(merge(common, own)), endpoints: inner.lookups });
+    if (all) multisites.push({ access: access(merge(common, own), files), endpoints: inner.lookups });
     else lookups.push(...datacenters.flatMap((dc) => inner.lookups.map((one) => ({ ...one, dc }))));
   }
   return { lookups, multisites };
@@ -118,43 +128,30 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
  * Returns Consul's URL and credentials from the options or the environment.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
-export function access(options: SourceOptions): ConsulAccess {
-  const { baseUrl, accessToken, caFile, certFile, keyFile, disableVerifySsl } = options;
+export function access(options: SourceOptions, files: VariableFiles): ConsulAccess {
+  const { baseUrl, accessToken, caFile, certFile, keyFile, tlsServerName, disableVerifySsl } = options;
   const ca = caFile ?? (process.env["CONSUL_CACERT"] || undefined);
   if (ca !== undefined) readCa(ca);
+  const token = accessToken ?? (process.env["CONSUL_HTTP_TOKEN"] || undefined);
+  // Consul's own tools ignore a port in this variable.
+  const servername = process.env["CONSUL_TLS_SERVER_NAME"]?.replace(/^([^:]*):\d+$/, "$1") || undefined;
   return {
-    baseUrl: consulUrl(baseUrl ?? (process.env["CONSUL_HTTP_ADDR"] || "http://localhost:8500")),
-    token: accessToken ?? (process.env["CONSUL_HTTP_TOKEN"] || undefined),
-    // Read the files for each request, so that a renewed certificate is picked up.
+    baseUrl: consulUrl(baseUrl),
+    // Read the files for each request, so that a renewed token or certificate is picked up.
+    get token() {
+      return token ?? files.token();
+    },
     get ca() {
       return ca === undefined ? undefined : readCa(ca);
     },
-    get certFile() {
-      return certFile ?? readableFileOf("CONSUL_CLIENT_CERT");
-    },
-    get keyFile() {
-      return keyFile ?? readableFileOf("CONSUL_CLIENT_KEY");
-    },
+    clientFiles: () => files.clientFiles({ certFile, keyFile }),
+    servername: tlsServerName ?? servername,
     rejectUnauthorized: !(disableVerifySsl ?? false),
   };
 }
 
-/**
- * Returns the path in a variable, if we can read that file. A host may set Consul's variables for other users
- * or containers, which must not break the requests to an agent that asks for no certificate.
- */
-function readableFileOf(variable: string): string | undefined {
-  const path = process.env[variable];
-  if (!path) return undefined;
-  try {
-    accessSync(path, constants.R_OK);
-    return path;
-  } catch {
-    return undefined;
-  }
-}
-
-function consulUrl(text: string): string {
+function consulUrl(baseUrl: string | undefined): string {
+  const text = baseUrl ?? (process.env["CONSUL_HTTP_ADDR"] || "http://localhost:8500");
   const secure = /^(1|true)$/i.test(process.env["CONSUL_HTTP_SSL"] ?? "");
   const url = /^[a-z]+:\/\//i.test(text) ? text : `${secure ? "https" : "http"}://${text}`;
   const protocol = URL.canParse(url) ? new URL(url).protocol : "";
@@ -173,7 +170,7 @@ function readCa(path: string): string {
   }
 }
 
-function lookup(using: ConsulLookup["using"], options: SourceOptions): ConsulLookup {
+function lookup(using: ConsulLookup["using"], options: SourceOptions, files: VariableFiles): ConsulLookup {
   const { service, dc, filter, passing = false, expected = "ip", nodeBasename } = options;
   if (service === undefined) {
     throw optionInvalid(
@@ -184,7 +181,7 @@ function lookup(using: ConsulLookup["using"], options: SourceOptions): ConsulLoo
   }
   if (nodeBasename !== undefined) nodeName(nodeBasename, "host");
   const wanted = typeof service === "string" ? { name: service } : service;
-  const details = { access: access(options), dc, filter, passing, expected, nodeBasename };
+  const details = { access: access(options, files), dc, filter, passing, expected, nodeBasename };
   if (using === "agent") return { using, service: wanted, ...details };
   if ("name" in wanted) return { using, service: wanted, ...details };
   const message = `Consul's ${using} API cannot look up a service by its id. Set service to a name, or set list_using to agent.`;

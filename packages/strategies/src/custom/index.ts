@@ -4,6 +4,7 @@ import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid, strategiesError } from "../errors.ts";
 import { httpRequest, requireSuccess } from "../http/http-client.ts";
 import { eachPage, nextPage } from "../http/pages.ts";
+import { isHttps } from "../http/tls-files.ts";
 import { BASENAME, basenames } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
 import { type PollAnswer, pollingStrategy } from "../polling-strategy.ts";
@@ -112,6 +113,7 @@ export type CustomStrategyOptions = OptionsInput<typeof OPTIONS>;
 export const custom = defineStrategy({
   name: "custom",
   options: OPTIONS,
+  unencrypted: ({ url }) => (isHttps(url) ? undefined : "url"),
   create(given) {
     const sources = SOURCES.filter((source) => given[source] !== undefined);
     if (sources.length !== 1) {

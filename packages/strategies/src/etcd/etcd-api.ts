@@ -37,7 +37,7 @@ type EtcdCall = (path: string, body: object, signal: AbortSignal) => Promise<Jso
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function etcdApi(given: Options): EtcdCall {
-  const options = given.endpoints === undefined ? withEnvironment(given) : given;
+  const options = withEnvironment(given);
   const { endpoints = ["http://127.0.0.1:2379"], username: name, password, timeout: timeoutMs } = options;
   if (endpoints.length === 0)
     throw optionInvalid(
@@ -104,13 +104,13 @@ function isAuthenticationOff(error: unknown): boolean {
 }
 
 /**
- * Fills in the options from etcdctl's environment variables. Call this only if `endpoints` is not set.
- * Otherwise the credentials in those variables could be sent to a different etcd cluster.
+ * Fills in the options from etcdctl's environment variables, unless `endpoints` is set. Otherwise the
+ * credentials in those variables could be sent to a different etcd cluster.
  */
-function withEnvironment(given: Options): Options {
+export function withEnvironment(given: Options): Options {
   const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;
   const members = variable("ENDPOINTS")?.split(",");
-  if (members === undefined) return given;
+  if (given.endpoints !== undefined || members === undefined) return given;
   const { caFile = variable("CACERT"), certFile = variable("CERT"), keyFile = variable("KEY") } = given;
   const scheme = (caFile ?? certFile) === undefined ? "http" : "https";
   const urls = members.map((one) => (one.includes("://") ? one.trim() : `${scheme}://${one.trim()}`));

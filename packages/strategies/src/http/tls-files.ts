@@ -18,6 +18,11 @@ export const TLS_OPTIONS = {
   ),
 };
 
+/** Whether requests to this URL are encrypted, so that {@link TLS_OPTIONS} apply to them. */
+export function isHttps(url: string | undefined): boolean {
+  return url !== undefined && URL.canParse(url) && new URL(url).protocol === "https:";
+}
+
 /**
  * Reads the certificate and key files. Call this for every request, so that renewed certificates are picked
  * up.

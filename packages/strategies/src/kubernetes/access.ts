@@ -2,6 +2,7 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { isIsthmusError } from "@isthmus/wire";
 import { optionInvalid, strategiesError } from "../errors.ts";
+import type { Remedies } from "../http/advice.ts";
 import { type HttpRequest, httpJson, httpLines } from "../http/http-client.ts";
 import { readTextFile } from "../text-file.ts";
 import { asLabel } from "./lookup.ts";
@@ -24,6 +25,8 @@ export interface KubernetesApiOptions {
   readonly timeoutMs?: number;
   /** How soon the caller may abort a request, if that is sooner than `timeoutMs`. @internal */
   readonly abortsAfterMs?: number | undefined;
+  /** The advice in errors, for a caller that is not a strategy. @internal */
+  readonly remedies?: Remedies | undefined;
 }
 
 export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
@@ -92,9 +95,9 @@ export class ApiAccess {
    * files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
-    const { timeoutMs, abortsAfterMs } = this.#options;
+    const { timeoutMs, abortsAfterMs, remedies } = this.#options;
     return this.#authorized(path, query, (request) => {
-      const options = { ...request, timeoutMs, abortsAfterMs, maxBytes: MAX_LIST_BYTES, signal };
+      const options = { ...request, timeoutMs, abortsAfterMs, remedies, maxBytes: MAX_LIST_BYTES, signal };
       if (writing === undefined) return httpJson(options);
       const headers = { ...request.headers, "content-type": "application/json" };
       return httpJson({ ...options, headers, method: writing.method, body: JSON.stringify(writing.body) });
@@ -164,7 +167,7 @@ export class ApiAccess {
     const file = tokenFile ?? join(serviceAccountPath, "token");
     const token = (await readTextFile(file))?.trim();
     if (token || (certFile !== undefined && tokenFile === undefined)) return token || undefined;
-    const todo = "In a pod, set automountServiceAccountToken. Elsewhere, set token_file or cert_file.";
+    const todo = "In a pod, set automountServiceAccountToken. Elsewhere, set token_file.";
     throw failed(`There is no token in ${file}. ${todo}`, { file });
   }
 }

@@ -33,13 +33,18 @@ type Get = (path: string, filter: string | undefined, signal: AbortSignal) => Pr
 
 const variable = (name: string): string | undefined => process.env[`NOMAD_${name}`] || undefined;
 
+/** The agent's URL, which may also be that of a Unix socket. */
+export function addressOf({ baseUrl }: Options): string {
+  return baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
+}
+
 /**
  * Returns a function that sends GET requests to Nomad's API.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function nomadApi(options: Options): Get {
   const { namespace = variable("NAMESPACE"), region = variable("REGION") } = options;
-  const address = options.baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
+  const address = addressOf(options);
   const socketPath = /^unix:\/\/(\/.+)/.exec(address)?.[1];
   if (socketPath === undefined && !(/^https?:\/\//.test(address) && URL.canParse(address))) {
     const message = "base_url (or NOMAD_ADDR) is not a valid URL. Write a URL such as http://127.0.0.1:4646.";

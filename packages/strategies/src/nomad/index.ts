@@ -2,12 +2,13 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { notFrom } from "../http/pages.ts";
+import { isHttps } from "../http/tls-files.ts";
 import { instancesStrategy, usePort } from "../instances.ts";
 import { asObjects, asText } from "../json.ts";
 import { ownBasename } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { about, pollingInterval, text } from "../schemas.ts";
-import { ACCESS_OPTIONS, nomadApi } from "./access.ts";
+import { ACCESS_OPTIONS, addressOf, nomadApi } from "./access.ts";
 
 const OPTIONS = {
   service: about('The name of a service that has `provider = "nomad"`.', text, { aliases: ["service_name"] }),
@@ -28,6 +29,7 @@ const NODE_TAG = "node=";
 export const nomad = defineStrategy({
   name: "nomad",
   options: OPTIONS,
+  unencrypted: (options) => (isHttps(addressOf(options)) ? undefined : "baseUrl"),
   create(options) {
     const { service, filter } = options;
     const get = nomadApi(options);

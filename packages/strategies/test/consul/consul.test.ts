@@ -6,6 +6,7 @@ import { type ConsulOptions, consul } from "@isthmus/strategies/consul";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { access, type SourceOptions } from "../../src/consul/sources.ts";
+import { VariableFiles } from "../../src/consul/variable-files.ts";
 import { strategyCompliance } from "../compliance.ts";
 import { recordingLogger, settled } from "../support/fake-cluster.ts";
 import { type FakeConsul, healthEntry, startFakeConsul } from "./fake-consul.ts";
@@ -421,7 +422,7 @@ describe("options", () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-consul-"));
     const caFile = join(folder, "ca.pem");
     writeFileSync(caFile, "before");
-    const used = access({ caFile } as SourceOptions);
+    const used = access({ caFile } as SourceOptions, new VariableFiles());
     expect(used.ca).toBe("before");
     writeFileSync(caFile, "renewed");
     expect(used.ca).toBe("renewed");
