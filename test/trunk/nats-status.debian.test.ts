@@ -72,6 +72,12 @@ it("does not blame the other site if the password changes later", async () => {
     .toMatch(/refused the login/);
   const status = await printedStatus(south);
   expect(status).toContain("Check the NATS user and password");
+
+  // The other site counts as unreachable once it has missed the bridge's pings.
+  await expect
+    .poll(() => printedStatus(south), { ...patiently, interval: 1000 })
+    .toContain("cannot use NATS");
+  expect(await printedStatus(south)).not.toContain("does not answer");
 });
 
 it.each(["subscribe", "publish"])("names a subject to which the site may not %s", async (operation) => {

@@ -148,7 +148,7 @@ export function withClusterEntries(
         : judged("cluster_unreachable", { isDown: outages.length > 0 })),
       id: `unreachable ${cluster.id}`,
       cluster: cluster.id,
-      title: reasonOf(cluster),
+      title: reasonOf(cluster, bridge),
       details: reasons.flatMap(({ title, details }) => [title, ...details]),
       affected: [
         ...new Set([...worstFirst.flatMap(({ effect }) => effect ?? []), ...lostBroadcasts(cluster, bridge)]),
@@ -194,8 +194,20 @@ function lostCallers(
   ];
 }
 
-function mayBeRunning(cluster: ClusterStatus, { sites }: BridgeStatus): boolean {
+/** Whether this bridge cannot use NATS, which says nothing about the cluster's own site. */
+function lacksNats({ site }: ClusterStatus, { sites }: BridgeStatus): boolean {
+  return sites.some(
+    ({ peer, state, lastReason }) =>
+      peer === site &&
+      state !== "up" &&
+      /^(NATS cannot be reached|The NATS server)/.test(lastReason?.message ?? ""),
+  );
+}
+
+function mayBeRunning(cluster: ClusterStatus, bridge: BridgeStatus): boolean {
+  const { sites } = bridge;
   return (
+    lacksNats(cluster, bridge) ||
     ownNodes(cluster).length > 0 ||
     failuresOf(cluster).some((node) => !hasStopped(node)) ||
     sites.some(({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code))
@@ -221,9 +233,11 @@ function hasStopped({ error, systemError }: DialedNode): boolean {
   return error === "NODE_NOT_REGISTERED" || systemError === "ECONNREFUSED" || systemError === "ENOTFOUND";
 }
 
-function reasonOf(cluster: ClusterStatus): string {
+function reasonOf(cluster: ClusterStatus, bridge: BridgeStatus): string {
   const { id, site, topologies } = cluster;
   const connected = ownNodes(cluster);
+  if (lacksNats(cluster, bridge))
+    return `The bridge cannot use NATS, so it cannot reach the site ${site}, which has ${id}.`;
   if (site !== undefined)
     return connected.length > 0
       ? `The site ${site}, which has ${id}, does not answer.`
