@@ -12,13 +12,15 @@ import {
   type Pid,
   type Term,
   TermMap,
+  type Tuple,
   tuple,
 } from "@isthmus/etf";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { nodeView } from "../../packages/bridge/src/pool/node-view.ts";
 import { type PgEvent, type PgScope, startPg, startPhoenixPubSub } from "../../packages/core/src/pg/index.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { FakeClock } from "../support/fake-clock.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { eachOtp, type OtpRelease } from "../support/peers.ts";
 
@@ -196,6 +198,25 @@ eachOtp("pg with a BEAM", ({ otp, release }) => {
     await agree(beam, pg, A);
     pg.leave(A, member);
     await agree(beam, pg, A);
+  });
+
+  it("a lost change is repaired, and the BEAM is not sent our members again", async () => {
+    pg.close();
+    const clock = new FakeClock();
+    pg = startPg(node, { clock });
+    const [ours, theirs] = [node.spawn(), await idle(beam)];
+    pg.join(A, ours);
+    await beam.eval(`pg:join(a, ${erlang(theirs)})`);
+    await agree(beam, pg, A);
+
+    // A leave that never happened has the same effect as a join that was lost.
+    await beam.eval(`${erlang(pg.process.pid)} ! {leave, whereis(pg), ${erlang(theirs)}, [a]}, ok`);
+    await expect.poll(() => pg.members(A), SOON).toEqual([ours.pid]);
+    const send = vi.spyOn(pg.process, "send");
+    clock.advance(11_000);
+    await agree(beam, pg, A);
+    await beam.eval("sys:get_status(pg), ok");
+    expect(send.mock.calls.map(([, message]) => (message as Tuple).elements[0])).toEqual([atom("discover")]);
   });
 
   it("a scope that starts after the connection is found", async () => {

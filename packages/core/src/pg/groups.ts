@@ -33,6 +33,9 @@ interface Membership {
 /** The members of one group that one source announced, by pid. */
 type Members = Map<string, Membership>;
 
+/** What a pid, and a group apart from its name, take in a BEAM's list. */
+const ENCODED_BYTES = { pid: 15, group: 7 };
+
 /** The origin of some group members, which is either our own node or the scope process of another node. */
 export class MemberSource {
   /** The source's members, keyed by group key. */
@@ -41,6 +44,8 @@ export class MemberSource {
   size = 0;
   /** The estimated memory that the names of the source's groups use. */
   nameBytes = 0;
+  /** The size of those names when they are encoded. */
+  keyBytes = 0;
   /** Whether the source's scope process has exited or disconnected. If so, no more members may be added. */
   isLost = false;
   /** Whether members were ignored because of {@link OTHER_GROUPS}. */
@@ -52,6 +57,11 @@ export class MemberSource {
   constructor(node: string, limits: SourceLimits) {
     this.node = node;
     this.limits = limits;
+  }
+
+  /** About how large a message is that lists all these members. */
+  get listBytes(): number {
+    return this.keyBytes + this.groups.size * ENCODED_BYTES.group + this.size * ENCODED_BYTES.pid;
   }
 }
 
@@ -109,7 +119,8 @@ interface Group {
   readonly name: Term;
   /** The estimated memory that the name uses. */
   readonly size: number;
-  readonly sources: Set<MemberSource>;
+  /** Most groups have one source, for which an array takes far less memory than a `Set`. */
+  sources: readonly MemberSource[];
   memberCount: number;
 }
 
@@ -165,7 +176,7 @@ export class Groups {
   add(source: MemberSource, key: string, pids: readonly Pid[]): number {
     if (pids.length === 0 || source.isLost) return 0;
     const { limits } = source;
-    const group: Group = this.#groups.get(key) ?? { ...groupOf(key), sources: new Set(), memberCount: 0 };
+    const group: Group = this.#groups.get(key) ?? newGroup(key);
     let members = source.groups.get(key);
     const nameBytes = members === undefined ? group.size : 0;
     let added = pids.slice(0, limits.room(source, nameBytes));
@@ -179,10 +190,11 @@ export class Groups {
     if (members === undefined) {
       members = new Map();
       source.groups.set(key, members);
+      source.keyBytes += key.length;
       source.nameBytes += group.size;
       limits.nameBytes += group.size;
       this.#groups.set(key, group);
-      group.sources.add(source);
+      group.sources = group.sources.concat(source);
     }
     for (const pid of added) {
       const id = pidKey(pid);
@@ -247,9 +259,12 @@ export class Groups {
     }
     let refused = 0;
     for (const [key, pids] of wanted) {
-      yield* inSteps(without(pids, this.members(key, source)), (some) => {
-        refused += this.add(source, key, some);
-      });
+      const missing = source.groups.has(key) ? without(pids, this.members(key, source)) : pids;
+      // This runs for each of many thousand groups, so it does without the generator of `inSteps`.
+      for (let i = 0; i === 0 || i < missing.length; i += STEP_MEMBERS) {
+        refused += this.add(source, key, missing.slice(i, i + STEP_MEMBERS));
+        yield;
+      }
     }
     return refused;
   }
@@ -257,11 +272,18 @@ export class Groups {
   #removeSource(source: MemberSource, key: string): void {
     source.groups.delete(key);
     const group = this.#groups.get(key) as Group;
+    source.keyBytes -= key.length;
     source.nameBytes -= group.size;
     source.limits.nameBytes -= group.size;
-    group.sources.delete(source);
-    if (group.sources.size === 0) this.#groups.delete(key);
+    group.sources = group.sources.filter((other) => other !== source);
+    if (group.sources.length === 0) this.#groups.delete(key);
   }
+}
+
+function newGroup(key: string): Group {
+  // Spreading the result would take a quarter of the time that a large list needs.
+  const { name, size } = groupOf(key);
+  return { name, size, sources: [], memberCount: 0 };
 }
 
 /** `pids -- others`, as in Erlang. */

@@ -20,6 +20,9 @@ const MAP = 116;
 /** A batch ends when it has this many members, or this many bytes of group keys. */
 const BATCH = { members: 50_000, nameBytes: 4 * 1024 * 1024 };
 
+const ONLY_JOINS = ["add"] as const;
+const BOTH_SIDES = ["add", "remove"] as const;
+
 /** For each group key, the members that join and the members that leave. Joins are applied first. */
 type Changes = Map<string, { readonly add: Pid[]; readonly remove: Pid[] }>;
 
@@ -32,6 +35,8 @@ export type PgMessage =
       readonly groups: ReadonlyMap<string, readonly Pid[]>;
       /** The number of members that were left out because of the limits. */
       readonly refused: number;
+      /** The size of the whole message. */
+      readonly bytes: number;
     }
   | { readonly type: "update"; readonly peer: Pid; readonly changes: Changes; readonly refused: number }
   | {
@@ -124,7 +129,7 @@ class ChangeReader {
     // The name is decoded for the group's first member. Empty groups do not count against any limit, so
     // decoding their names would let a sender cause unlimited work.
     let named: { readonly key: string | undefined } | undefined;
-    for (const side of hasRemoved ? (["add", "remove"] as const) : (["add"] as const))
+    for (const side of hasRemoved ? BOTH_SIDES : ONLY_JOINS)
       yield* eachPid(reader, (pid) => {
         const isFull = this.#isSync && (this.#members >= maxMembers || this.#nameBytes > maxNameBytes);
         if (isFull || maxMembers === 0 || nameBytes > maxNameBytes) {
@@ -141,18 +146,18 @@ class ChangeReader {
     this.#changes = new Map();
     this.#members = this.#nameBytes = this.#refused = 0;
     if (!this.#isSync) return this.#receiver.receive({ type: "update", peer, changes, refused });
-    const groups = new Map(Array.from(changes, ([key, { add }]) => [key, add]));
-    return this.#receiver.receive({ type: "sync", peer, groups, refused });
+    const groups = new Map<string, readonly Pid[]>();
+    for (const [key, { add }] of changes) groups.set(key, add);
+    return this.#receiver.receive({ type: "sync", peer, groups, refused, bytes: this.#reader.end });
   }
 
   #keep(key: string, side: "add" | "remove", pid: Pid): Steps | undefined {
-    let change = this.#changes.get(key);
+    const change = this.#changes.get(key);
     if (change === undefined) {
-      change = { add: [], remove: [] };
-      this.#changes.set(key, change);
+      // Most groups have one member, and `push` would reserve room for seventeen.
+      this.#changes.set(key, side === "add" ? { add: [pid], remove: [] } : { add: [], remove: [pid] });
       this.#nameBytes += key.length;
-    }
-    change[side].push(pid);
+    } else change[side].push(pid);
     const isFull = ++this.#members >= BATCH.members || this.#nameBytes >= BATCH.nameBytes;
     return isFull && !this.#isSync ? this.handOver() : undefined;
   }
@@ -193,10 +198,10 @@ function readAt<T>(reader: TermReader, start: number, read: (reader: TermReader)
 }
 
 /** Reads a single pid or a list of pids, and calls `use` with each. */
-function* eachPid(reader: TermReader, use: (pid: Pid) => Steps | undefined): Steps {
+function eachPid(reader: TermReader, use: (pid: Pid) => Steps | undefined): Iterable<void, void, void> {
   const tag = reader.bytes[reader.offset];
-  if (tag === LIST || tag === NIL) yield* elements(reader, LIST, () => use(reader.pid()));
-  else yield* use(reader.pid()) ?? [];
+  if (tag === LIST || tag === NIL) return elements(reader, LIST, () => use(reader.pid()));
+  return use(reader.pid()) ?? [];
 }
 
 function tupleOf(reader: TermReader, size: number, read: () => Steps): Steps {
@@ -212,7 +217,8 @@ function* elements(reader: TermReader, tag: typeof LIST | typeof MAP, read: () =
     for (let left = bytes.readUInt32BE(offset + 1); left > 0; left--) {
       const steps = read();
       if (steps !== undefined) yield* steps;
-      yield;
+      // After the last element, the list around this one ends the step.
+      if (left > 1) yield;
     }
     if (tag === MAP) return;
   } else if (tag === MAP) throw invalid();

@@ -1,8 +1,10 @@
-// A BEAM does not tell hidden nodes when it starts a scope, so we ask each node until it answers.
+// A BEAM does not tell hidden nodes when it starts a scope, so we ask each node until it answers. The same
+// timer lets `scope-peers.ts` read a list again.
 
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Timer } from "@isthmus/wire";
+import type { Connection } from "../net/connection.ts";
 import type { Process } from "../process/process.ts";
 import type { CompletePgOptions } from "./options.ts";
 import type { ScopeNode, ScopePeers } from "./scope-peers.ts";
@@ -10,11 +12,15 @@ import type { ScopeNode, ScopePeers } from "./scope-peers.ts";
 /** A release connects before it starts its scopes, and misses their messages until we have found them. */
 const NEW_NODE = { intervalMs: 100, forMs: 60_000 };
 
-/** @returns a function that ends the search */
+/**
+ * @param isBusy whether a connection is paused for a large message, behind which an answer may be waiting
+ * @returns a function that ends the search
+ */
 export function searchScope(
   node: ScopeNode,
   process: Process,
   peers: Pick<ScopePeers, "needsAsking" | "discover">,
+  isBusy: (connection: Connection) => boolean,
   { scope, clock, discoverIntervalMs, hurriesForNewNodes }: CompletePgOptions,
 ): () => void {
   /** The function that ends the quick search on each new node. */
@@ -45,7 +51,10 @@ export function searchScope(
   }
 
   function askAll(): Timer {
-    for (const { node: name } of node.nodes()) peers.discover(internWeakly(name));
+    for (const { node: name } of node.nodes()) {
+      const connection = node.connection(internWeakly(name));
+      if (connection !== undefined && !isBusy(connection)) peers.discover(connection.peer);
+    }
     return clock.after(discoverIntervalMs, () => {
       timer = askAll();
     });

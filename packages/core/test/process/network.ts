@@ -133,6 +133,9 @@ export class Network {
       [b, a],
     ] as const) {
       this.#wires.delete(`${one.self.text} ${other.self.text}`);
+      this.#paused.delete(`${one.self.text} ${other.self.text}`);
+      const connection = one.connections.get(other.self);
+      if (connection !== undefined) connection.closeReason = CUT;
       one.connections.delete(other.self);
     }
     a.table.connectionLost(b.self, CUT);
