@@ -35,7 +35,14 @@ export class FlappingNodes {
     }
     this.#disconnects.set(key, disconnects);
     this.#anyUntil = Math.max(this.#anyUntil, disconnects.pausedUntil);
-    if (disconnects.pausedUntil > now) this.#clock.after(disconnects.pausedUntil - now, this.#onChange);
+    if (disconnects.pausedUntil > now) this.#reportAt(disconnects.pausedUntil);
+  }
+
+  /** A timer can fire a little early, and nothing else would tell the pool that the pause is over. */
+  #reportAt(end: number): void {
+    const leftMs = end - this.#clock.now();
+    if (leftMs > 0) this.#clock.after(Math.ceil(leftMs), () => this.#reportAt(end));
+    else this.#onChange();
   }
 }
 
