@@ -8,7 +8,8 @@ export function useJestTimers(): void {
   const never = (): void => undefined;
   vi.useFakeTimers();
   vi.stubGlobal("queueMicrotask", never);
-  vi.stubGlobal("process", Object.create(process, { nextTick: { value: never, writable: true } }));
+  // Vitest puts the real `nextTick` back whenever it reports progress, so assignments are ignored.
+  vi.stubGlobal("process", Object.create(process, { nextTick: { get: () => never, set: never } }));
   onTestFinished(() => {
     vi.unstubAllGlobals();
     vi.useRealTimers();
