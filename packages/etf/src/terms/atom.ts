@@ -84,9 +84,16 @@ defineTerms({ atom: Atom });
  * through a `WeakRef`, so a peer cannot exhaust our memory with made-up names.
  */
 const table = new Map<string, Atom | WeakRef<Atom>>();
-const forgotten = new FinalizationRegistry<string>((text) => {
+/**
+ * Removes the names of collected atoms. Each name in the table is registered only once, however often a peer
+ * brings it back, because a bug in Node.js can stop all finalizers, and their records then stay in memory.
+ */
+const forgotten: FinalizationRegistry<string> = new FinalizationRegistry((text) => {
   const entry = table.get(text);
-  if (entry instanceof WeakRef && entry.deref() === undefined) table.delete(text);
+  if (!(entry instanceof WeakRef)) return;
+  const successor = entry.deref();
+  if (successor === undefined) table.delete(text);
+  else forgotten.register(successor, text);
 });
 
 /**
@@ -114,7 +121,7 @@ export function internWeakly(text: string): Atom {
   if (known !== undefined) return known;
   const made = Atom.make(text);
   table.set(text, new WeakRef(made));
-  forgotten.register(made, text);
+  if (entry === undefined) forgotten.register(made, text);
   return made;
 }
 

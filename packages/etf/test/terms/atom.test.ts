@@ -1,6 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import { Atom, atom, decode, encode, internedAtomCount, type Term, TermReader } from "@isthmus/etf";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { internWeakly } from "../../src/terms/atom.ts";
 import { codeOf, hex } from "../support/code.ts";
 
 describe("an atom", () => {
@@ -59,6 +60,42 @@ describe("an atom", () => {
     }
     // The decoder's cache keeps a limited number of atoms alive.
     expect(internedAtomCount()).toBeLessThan(before + 5_000);
+  });
+
+  it("that returns before its finalizer has run is registered once, and still leaves the table", {
+    tags: ["long"],
+  }, async () => {
+    const collect = await exposeGc();
+    const name = "sent again and again";
+    // This spy keeps the names but not the atoms, which a mock's list of calls would keep alive.
+    const { register } = FinalizationRegistry.prototype;
+    let registrations = 0;
+    FinalizationRegistry.prototype.register = function (target, held) {
+      if (held === name) registrations++;
+      register.call(this, target, held);
+    };
+    onTestFinished(() => void Object.assign(FinalizationRegistry.prototype, { register }));
+
+    const { id } = internWeakly(name);
+    await setTimeout(20);
+    collect();
+    const kept = [internWeakly(name)];
+    expect(kept[0]!.id).not.toBe(id);
+    expect(registrations).toBe(1);
+
+    // The finalizer of the first atom finds the second one alive.
+    await expect.poll(() => registrations).toBe(2);
+    kept.pop();
+    // Only a name that has left the table is registered when it returns.
+    await expect
+      .poll(async () => {
+        collect();
+        await setTimeout(20);
+        const before = registrations;
+        internWeakly(name);
+        return registrations - before;
+      })
+      .toBe(1);
   });
 
   it("is kept forever once the application creates it, even if a peer sent it first", {
