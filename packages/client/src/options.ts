@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
-import { type ObjectShape, requireShape } from "@isthmus/wire/internal";
+import { checkSignal, type ObjectShape, requireShape } from "@isthmus/wire/internal";
 
 /** The longest delay that a timer supports. With a longer delay, Node.js fires the timer immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -58,13 +58,17 @@ export function checkChoice(name: string, value: unknown, choices: readonly stri
   );
 }
 
-/** Checks the topic and the buffer limit of a subscription. @throws IsthmusError `OPTION_INVALID` */
+/** Checks the topic, the buffer limit and the signal of a subscription. @throws IsthmusError `OPTION_INVALID` */
 export function checkSubscription(
   topic: unknown,
-  { maxWaiting = 1 }: { readonly maxWaiting?: number | undefined },
+  {
+    maxWaiting = 1,
+    signal,
+  }: { readonly maxWaiting?: number | undefined; readonly signal?: AbortSignal | undefined },
 ): void {
   if (typeof topic !== "string")
     throw new IsthmusError("OPTION_INVALID", `The topic must be a string, but its type is ${typeof topic}.`);
   if (!(maxWaiting >= 1))
     throw new IsthmusError("OPTION_INVALID", `maxWaiting is ${maxWaiting}, but must be at least 1.`);
+  checkSignal(signal);
 }

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { type Clock, isIsthmusError } from "@isthmus/wire";
-import { connectionClock, limitAdvice } from "@isthmus/wire/internal";
+import { checkSignal, connectionClock, limitAdvice } from "@isthmus/wire/internal";
 import { connectToHost } from "./connect-to-host.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
@@ -54,6 +54,7 @@ export async function exchange<T>(
   const port = checkInteger("port", options.port ?? epmdEnvironment().port, 1, 65535);
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   const { signal, clock = connectionClock } = options;
+  checkSignal(signal, "EPMD_OPTIONS_INVALID");
   const where = epmdAt(host, port);
   const context = { host, port };
   const aborted = () =>

@@ -1,6 +1,6 @@
-// Describes the options of this package's entry points for `readShape`. Numbers are left to the code that
-// uses them.
-import type { ObjectShape } from "@isthmus/wire/internal";
+// Describes the options of this package's entry points for `readShape`. Most numbers are left to the code
+// that uses them.
+import { BACKOFF_SHAPE, type ObjectShape } from "@isthmus/wire/internal";
 
 const WAITING = { timeoutMs: "any", signal: "instance", clock: "instance" } as const;
 
@@ -16,7 +16,7 @@ export const REGISTER_SHAPE: ObjectShape = {
     port: "any",
     epmd: "any",
     keep: { orFalse: "any" },
-    retry: "any",
+    retry: BACKOFF_SHAPE,
     onChange: "method",
     logger: "instance",
     random: "function",

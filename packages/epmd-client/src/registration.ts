@@ -221,7 +221,7 @@ class KeptRegistration implements Registration {
 
   #wait(attempt: number): void {
     const random = (this.#options.random ?? Math.random)();
-    const delay = backoffDelay(attempt, this.#options.retry ?? DEFAULT_RETRY, random);
+    const delay = backoffDelay(attempt, { ...DEFAULT_RETRY, ...this.#options.retry }, random);
     const timer = this.#clock.after(delay, () => void this.#retry(attempt), { keepAlive: true });
     this.#state = { at: "waiting", timer };
   }

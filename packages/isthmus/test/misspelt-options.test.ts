@@ -54,7 +54,7 @@ it.each([RUN.replace("${LEASE}", LEASES[0]), POOL, WEB, STARTER])(
 );
 
 describe("the libraries count null and false as left out", () => {
-  const others = ["name", "cookie", "tls", "replaces"];
+  const others = ["name", "cookie", "tls", "replaces", "allow"];
   const keysOf = (shape) => Object.keys(shape.keys).filter((key) => !others.includes(key));
 
   it.each([null, false])("in the options of a node and a client: %s", async (empty) => {
@@ -155,6 +155,28 @@ it.each([null, false, "", 0])("%j does not remove a check", async (empty) => {
   await using running = await node();
   await expect(node({ replaces: empty })).rejects.toThrow("replaces is empty");
   expect(() => startPg(running, { hides: empty })).toThrow("hides is empty");
+});
+
+it.each([null, false, "", 0])("allow: %j does not admit every peer", async (allow) => {
+  await using running = await node({ allow: () => false });
+  await expect(node({ allow })).rejects.toThrow("allow is empty");
+  expect(() => running.configure({ allow })).toThrow("allow is empty");
+});
+
+it.each([null, "", 0])("listen: %j does not listen on all addresses", async (listen) => {
+  const shop = { node: "bridge@127.0.0.1", cookie: "c", epmd: false, listen };
+  await expect(node({ listen })).rejects.toThrow("listen is empty");
+  await expect(startBridge({ clusters: { shop }, routes: [] })).rejects.toThrow("listen is empty");
+});
+
+it("a restriction counts although a proxy does not list it", async () => {
+  const own = { name: "a@127.0.0.1", cookie: "c", epmd: false, listen: { host: "127.0.0.1" } };
+  const defaults = { allow: () => false, logger: silentLogger };
+  await using server = await startNode(new Proxy(own, { get: (_, key) => own[key] ?? defaults[key] }));
+
+  const resolver = staticResolver({ [server.name]: { port: server.port } });
+  await using peer = await node({ name: "b@127.0.0.1", resolver, logger: silentLogger });
+  await expect(peer.connect(server.name)).rejects.toMatchObject({ code: "HANDSHAKE_NOT_ALLOWED" });
 });
 
 it.each([null, false])("%s does not remove the check of a server's site", (site) => {

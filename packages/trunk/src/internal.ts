@@ -6,4 +6,4 @@ export { isUnknownAuthority } from "./certificate-advice.ts";
 export { TRUNK_ERRORS } from "./errors.ts";
 export { TRUNK_LOG } from "./log-messages.ts";
 export { natsTarget } from "./nats-target.ts";
-export { BACKOFF_SHAPE, LIMITS_SHAPE, LISTENER_SHAPE, NATS_SHAPE } from "./option-shapes.ts";
+export { LIMITS_SHAPE, LISTENER_SHAPE, NATS_SHAPE } from "./option-shapes.ts";

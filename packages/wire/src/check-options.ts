@@ -15,3 +15,15 @@ export function checkIsOptions(given: unknown, what: string, example: string, co
     `${what} must be an object such as ${example}, but the value's type is ${type}.`,
   );
 }
+
+/**
+ * Refuses a wrong `signal`, such as an `AbortController`. Call this before starting a timer or adding a
+ * listener, whose callback would otherwise throw where nobody can catch it.
+ * @throws IsthmusError with `code`
+ */
+export function checkSignal(signal: AbortSignal | null | undefined, code = "OPTION_INVALID"): void {
+  if (signal === undefined || signal === null || typeof signal.addEventListener === "function") return;
+  throw new IsthmusError(code, "The option signal must be an AbortSignal, such as controller.signal.", {
+    context: { option: "signal" },
+  });
+}

@@ -2,6 +2,10 @@
  * The delays before connecting to a node again. `@isthmus/client` and the discovery strategies both use them.
  */
 import { type BackoffOptions, backoffDelay } from "./clock.ts";
+import type { ObjectShape } from "./option-shapes.ts";
+
+/** Describes {@link BackoffOptions}. The code that uses them fills in a missing key with its default. */
+export const BACKOFF_SHAPE: ObjectShape = { keys: { firstMs: "number", maxMs: "number" }, open: true };
 
 /** How long to wait before the next connection attempt, in milliseconds. */
 export interface RetryDelays {

@@ -8,8 +8,10 @@ export type Timeout = number | { readonly timeoutMs?: number | undefined };
  * @throws IsthmusError `OPTION_INVALID`
  */
 export function millisecondsOf(timeout: Timeout | undefined, fallback = 5000): number {
-  const given = (typeof timeout === "object" ? timeout?.timeoutMs : timeout) ?? fallback;
-  const ms = Number(given);
+  const given: unknown = typeof timeout === "object" ? timeout?.timeoutMs : timeout;
+  // Programs leave the option out with these values. As 0, they would make a drain drop its work.
+  const isLeftOut = given === false || (typeof given === "string" && given.trim() === "");
+  const ms = isLeftOut ? fallback : Number(given ?? fallback);
   if (!Number.isNaN(ms)) return ms;
   throw new IsthmusError(
     "OPTION_INVALID",

@@ -1,5 +1,5 @@
 import { contextWith } from "@isthmus/core/internal";
-import { promiseOf } from "@isthmus/wire";
+import { IsthmusError, promiseOf } from "@isthmus/wire";
 import { clientError } from "../errors.ts";
 import { likeAll } from "../values/memory.ts";
 
@@ -27,6 +27,20 @@ interface Issue {
 
 /** The type of a schema's output. */
 export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output : unknown;
+
+/**
+ * Reads an option that holds a schema, which `null` and `false` leave out. Call this before sending the
+ * request, so that a wrong option does not lose the result of a function that has run.
+ * @throws IsthmusError `OPTION_INVALID`
+ */
+export function readSchema(given: Schema | undefined): Schema | undefined {
+  if (!given) return undefined;
+  if (typeof given["~standard"]?.validate === "function") return given;
+  throw new IsthmusError(
+    "OPTION_INVALID",
+    "A schema must come from Valibot, Zod or another library that implements Standard Schema.",
+  );
+}
 
 /**
  * Validates a value against a schema. The result keeps the Elixir types of the original value.
