@@ -42,8 +42,8 @@ defmodule Isthmus.Worker do
     * `:max_calls` is the most calls that one program gets. Its successor starts a tenth early, and calls wait if it
       is not ready in time. With several programs, each limit is up to a tenth lower, so that they are not all reached
       at once.
-    * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It needs version 0.6
-      of `@isthmus/client`, and does not count the program's child processes.
+    * `:max_memory` replaces a program whose resident memory exceeds that many bytes after a call. It does not count
+      the program's child processes.
     * `overlap: false` lets a program finish its calls and exit before its successor starts. Use it for a program that
       holds a fixed port or a lock. New calls wait meanwhile, unless another program is free.
     * `:json_library` is the default of that option for calls.
@@ -51,8 +51,7 @@ defmodule Isthmus.Worker do
   For `:max_calls` and `:max_memory`, a program by default goes on serving until its successor is ready. A quarter of
   the pool, rounded up, is replaced in this way at a time, so leave memory for that many more programs, and for what
   the old ones leak meanwhile. A program that exceeds `:max_memory` stops taking calls anyway after 30 seconds or three
-  failed starts, and at once with version 0.6 of the client. After a change to the files in `:watch`, the old programs
-  get no more calls.
+  failed starts. After a change to the files in `:watch`, the old programs get no more calls.
 
   A replaced program finishes its calls and streams, however long they take, and then gets SIGTERM. When the pool stops,
   a program that still has calls gets SIGTERM after half of `:shutdown`. With `:infinity`, that happens after five
