@@ -5,11 +5,10 @@
 // instead pauses the bridge for a part of every 100 ms, so the timer is only a little late, but very often.
 
 import type { Clock, Timer } from "@isthmus/wire";
+import { STALL_MS } from "../status/recent.ts";
 
 const TICK_MS = 250;
 const WITHIN_MS = 20_000;
-/** A delay above this is a stall, and a shorter one is a pause. */
-export const STALL_MS = 200;
 /** A single stall is no lack of CPU time, because a laptop that sleeps causes one. */
 const STALLING = { count: 3, totalMs: 2000 };
 /** A quarter of all ticks must be late, which takes longer than a start or a reload does. */
@@ -35,10 +34,7 @@ export class LoopDelay {
     this.#wait();
   }
 
-  /**
-   * The longest recent delay of the event loop, but only while the bridge lacks CPU time. It exceeds
-   * {@link STALL_MS} only if the loop keeps stalling.
-   */
+  /** The longest recent delay of the event loop, but only while the bridge lacks CPU time. */
   get delayMs(): number | undefined {
     const delays = this.#recent().map(({ ms }) => ms);
     const stalls = delays.filter((ms) => ms > STALL_MS);

@@ -28,7 +28,7 @@ const WORDS = {
   lost: {
     title: (nodes: string) => `The bridge keeps losing ${nodes}.`,
     advice:
-      "Unless you have restarted the node yourself, check whether it crashes. If it keeps running, look for a firewall that resets connections.",
+      "Unless you have restarted the node yourself, check whether it crashes. If it keeps running, look for a firewall that resets connections, and for evictions in the logs of the pool's other bridges, which mean that this bridge has stalled.",
   },
   slow: {
     title: (nodes: string) => `The connection to ${nodes} is slow.`,

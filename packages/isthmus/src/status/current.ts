@@ -7,6 +7,7 @@ import { counted, firstFew, keyOf, readable } from "../../console/words.js";
 import type { UnreadyReason } from "../admin/readiness.ts";
 import { connectionProblems, withClusterEntries } from "./clusters.ts";
 import { conditionsOf, problem } from "./conditions.ts";
+import { keepsStalling } from "./recent.ts";
 import type { Report } from "./report.ts";
 import { failingNodes, routeProblems } from "./routes.ts";
 
@@ -58,10 +59,10 @@ function held({ pool }: CompleteStatus): Problem[] {
 }
 
 function sickNodes({ tellsOutages, recent }: Report, bridge: CompleteStatus): Problem[] {
-  // The calls that a stalling bridge loses say nothing about their nodes.
-  if (recent?.delayMs !== undefined) return [];
+  // The calls that time out in a stalling bridge say nothing about their nodes.
+  const causes = bridge.causes.filter(({ kind }) => kind === "failed" || !keepsStalling(recent?.delayMs));
   // A node counts as failing until it answers again, even if nobody has called it for long.
-  const failures = bridge.causes.filter(({ kind, code }) => kind !== "slow" && code !== "cancelled");
+  const failures = causes.filter(({ kind, code }) => kind !== "slow" && code !== "cancelled");
   return failingNodes(bridge)
     .filter(({ node }) => !tellsOutages || failures.some(({ nodes }) => nodes.includes(node)))
     .map(({ from, node, sentence }) => ({

@@ -7,6 +7,9 @@ import { isSerious, keyOf, sum } from "../../console/words.js";
 import { type Code, KINDS, LEVELS } from "./kinds.ts";
 import type { Report } from "./report.ts";
 
+/** A delay of the event loop above this is a stall, and a shorter one is a pause. */
+export const STALL_MS = 200;
+
 const MAX_ENDED = 20;
 /** The kinds whose title has the cause, and whose details begin with advice. */
 const ONLY_ADVICE: readonly string[] = [
@@ -119,4 +122,9 @@ export function poolEvidence(all: readonly Evidence[]): Evidence {
     silent: silent.filter((route, at) => silent.findIndex((one) => keyOf(one) === keyOf(route)) === at),
     active: all.flatMap(({ active }) => active),
   };
+}
+
+/** Whether a bridge's `delayMs` means long stalls, which can fail calls at random, and not short pauses. */
+export function keepsStalling(delayMs: number | undefined): boolean {
+  return delayMs !== undefined && delayMs > STALL_MS;
 }

@@ -147,9 +147,12 @@ describe("a bad connection", () => {
   it("is a pool from which three bridges have vanished in five minutes without announcing a stop", async () => {
     await using scene = await startScene();
     const lost = new LostBridges(scene.clock, () => undefined);
+    const node = { bridges: new Map(), readings: { isSteady: () => true } };
     const comeAndGo = (name: string, isStopping: boolean) => {
-      lost.round([new Map([[atom(name), { isStopping }]])]);
-      for (let round = 0; round < 10; round++) lost.round([new Map()]);
+      node.bridges.set(atom(name), { isStopping });
+      lost.round([node]);
+      node.bridges.clear();
+      for (let round = 0; round < 10; round++) lost.round([node]);
     };
     scene.edit = (bridge) => {
       const facts = { others: [], lost: lost.names(), recentLosses: lost.recentLosses() };

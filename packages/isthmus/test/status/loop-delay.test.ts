@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import { LoopDelay, STALL_MS } from "../../src/run/loop-delay.ts";
+import { LoopDelay } from "../../src/run/loop-delay.ts";
+import { keepsStalling } from "../../src/status/recent.ts";
 
 function start() {
   const clock = new FakeClock();
@@ -40,10 +41,10 @@ it("tells stalls from pauses, even if one stall falls among the pauses", () => {
   const { delay, late, throttle } = start();
   throttle(10, 20);
   late(1, 900);
-  expect(delay.delayMs).toBeLessThanOrEqual(STALL_MS);
+  expect([delay.delayMs! > 0, keepsStalling(delay.delayMs)]).toEqual([true, false]);
 
   late(2, 700);
-  expect(delay.delayMs).toBeGreaterThanOrEqual(900);
+  expect(keepsStalling(delay.delayMs)).toBe(true);
 });
 
 it("ignores a single long stall, and a few short pauses", () => {
