@@ -51,6 +51,8 @@ it("a node sees the functions, names and processes that the page lists, and no o
   for (const beam of [a, b]) await startScope(beam);
   await member(a, "subscriber", "orders");
   await b.eval("register(orders, spawn(timer, sleep, [infinity]))");
+  // OTP starts its resolver on first use, as when a message makes it dial a bridge that has just closed.
+  await b.eval('inet:gethostbyname("localhost")');
   await b.eval(TRACE);
   await b.eval("persistent_term:put(before, {registered(), processes(), length(erlang:ports())})");
   const route = { from: "a", to: "b", nodes: ["b*"] };
