@@ -3,5 +3,5 @@
  * to read.
  */
 export function version(): string {
-  return "0.11.0";
+  return "0.12.0";
 }
