@@ -117,7 +117,8 @@ async function metrics(): Promise<string> {
   const text = await sample.collect({ ...RUNNING, bridge } as never, { ready: true, reasons: [] } as never);
   sample.close();
   // types and labels are read from this text, so a metric that the sample lacks would be missing on the page
-  expect(Object.keys(METRICS).filter((name) => !text.includes(`# HELP ${name} `))).toEqual([]);
+  const lacking = Object.keys(METRICS).filter((name) => !text.includes(`# HELP ${name} `));
+  expect(lacking, "Give these metrics a value in packages/isthmus/test/admin/sample.ts").toEqual([]);
   const entries = Array.from(text.matchAll(/^# HELP (isthmus_\w+) (.*)\n# TYPE \w+ (\w+)$/gm), (found) => {
     const [, name, help, type] = found as unknown as [string, string, string, string];
     // the page has no types, because the names tell them
