@@ -15,9 +15,8 @@
 // would suspend any other process that sends to the client. All processes are linked to each other and to the
 // client, so they end together.
 
-import type { HiddenNode } from "@isthmus/core";
+import { charlist, type HiddenNode } from "@isthmus/core";
 import { type Term, TermMap, type Tuple } from "@isthmus/etf";
-import { charlist } from "../values/scalars.ts";
 
 /** How many bytes may be on their way to the client. */
 export const WINDOW_BYTES = 512 * 1024;

@@ -28,6 +28,7 @@
 // Do not add more inference here. Every rule must be one that users can predict from the guide.
 
 import { isDate, isMap, isSet } from "node:util/types";
+import { charlist } from "@isthmus/core";
 import { Atom, atom, Float, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { adoptTerm, clientValues } from "@isthmus/etf/internal";
 import { isIsthmusError, nearest, pathText } from "@isthmus/wire";
@@ -49,7 +50,7 @@ import {
   takesTypes,
 } from "./objects.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
-import { charlist, checkedNumber, checkWellFormed, writtenAtom } from "./scalars.ts";
+import { checkedNumber, checkWellFormed, writtenAtom } from "./scalars.ts";
 import { elementsOf, type Field, isKeyword, jsKindsOf, NO_SIBLINGS, Siblings } from "./siblings.ts";
 import { type JsKind, structForm, structName, structOf } from "./structs.ts";
 
