@@ -129,8 +129,26 @@ describe("a fun in an answer", () => {
     );
   });
 
-  it("gets the answer denied inside a key, or beside too many levels", () => {
-    expect(() => reply("#{{export} => 1}")).toThrow("inside a map's key");
+  const numbered = (number: number) => `<<"#Function<removed ${number}>">>`;
+
+  it("gets a placeholder of its own inside a key", () => {
+    expect(reply("#{{export} => lambda, {lambda} => 2, {ecto} => 3}")).toBe(
+      shown(`{ref, #{{${numbered(1)}} => removed, {${numbered(2)}} => 2, {ecto} => 3}}`),
+    );
+    expect(reply("#{#{on_cast => export} => 1, #{on_cast => nil} => 2}")).toBe(
+      shown(`{ref, #{#{on_cast => ${numbered(1)}} => 1, #{on_cast => nil} => 2}}`),
+    );
+  });
+
+  it("never gets a placeholder that another key imitates", () => {
+    expect(reply(`#{${numbered(1)} => 1, export => 2, removed => 3, ${numbered(2)} => 4}`)).toBe(
+      shown(`{ref, #{${numbered(1)} => 1, ${numbered(3)} => 2, removed => 3, ${numbered(2)} => 4}}`),
+    );
+  });
+
+  it("gets the answer denied inside an untrusted cluster's key, or beside too many levels", () => {
+    const untrusted = { atoms: new Set(), structs: [], maxBytes: 1000 };
+    expect(() => reply("#{{export} => 1}", { untrusted })).toThrow("inside a map's key");
     expect(() => reply("{export, deep}")).toThrow("too large");
     expect(() => reply("deep")).not.toThrow();
   });
