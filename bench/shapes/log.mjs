@@ -1,5 +1,6 @@
 // Measures how much one failing or malformed call of an untrusted cluster makes a node log, with Erlang's and
-// with Elixir's default logger. Each row has the most that any depth and size of its shape has caused.
+// with Elixir's default logger. Each row has the most that any depth and size of its shape has caused. A
+// second table has the failing calls of a trusted cluster, which are reported up to a larger size.
 import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -11,7 +12,6 @@ import { bridge, cluster, folder, HOST, need, options, start } from "../measure.
 import { table } from "../table.mjs";
 import { nested, times } from "./terms.mjs";
 
-const MAX_BYTES = 1_000_000;
 const MODULE = atom("isthmus_failing");
 const TAG = atom("a_listed_atom_with_a_long_name");
 const FAILING = ["refuse", "look_up", "toss"];
@@ -30,6 +30,27 @@ const SIZES = [
   [980, 8500],
 ];
 
+const TRUSTED_SIZES = [
+  [1, 130_000],
+  [1, 1_000_000],
+  [3, 1_000_000],
+  [4, 120_000],
+  [6, 105_000],
+  [6, 500_000],
+  [9, 200_000],
+  [12, 55_000],
+  [12, 105_000],
+  [40, 17_000],
+  [40, 35_000],
+  [120, 6000],
+  [120, 12_000],
+  [120, 130_000],
+];
+const CALLERS = {
+  untrusted: { sizes: SIZES, maxBytes: 1_000_000, keys: { untrusted: true, atoms: [TAG.text] } },
+  trusted: { sizes: TRUSTED_SIZES, maxBytes: 10_000_000, keys: {} },
+};
+
 const inMap = (inner) => new Map([[1, inner]]);
 const empties = (count) => times(count, () => []);
 const SHAPES = {
@@ -38,6 +59,9 @@ const SHAPES = {
   "a list behind long keys": (depth, count) =>
     nested(depth, empties(count), (inner) => new Map([["k".repeat(30), inner]])),
   "a binary in maps": (depth, count) => nested(depth, Buffer.alloc(count, 129), inMap),
+  "a binary in maps behind a tag": (depth, count) =>
+    tuple(TAG, nested(depth, Buffer.alloc(count, 129), inMap)),
+  "a text in maps": (depth, count) => nested(depth, Buffer.alloc(count, '"'), inMap),
 };
 
 const improper = (...elements) => new ImproperList(elements, 0);
@@ -53,8 +77,8 @@ const MALFORMED = {
   "a cast to rex with improper arguments": (term, { rex }) => rex(atom("$gen_cast"), "cast", improper(term)),
 };
 
-function startLogging(command) {
-  const flags = `-name ${command}1@${HOST} -setcookie cookie_${command} -start_epmd false -pa ${folder} +sbwt none`;
+function startLogging(command, id) {
+  const flags = `-name ${id}1@${HOST} -setcookie cookie_${id} -start_epmd false -pa ${folder} +sbwt none`;
   const loopback = "-kernel inet_dist_use_interface loopback";
   const args =
     command === "erl"
@@ -63,9 +87,9 @@ function startLogging(command) {
   return start(0, "END OF LOG", command, args);
 }
 
-/** Starts a bridge to this cluster, and an untrusted node that can also send what no library would. */
-async function startCaller(to) {
-  const partner = { ...cluster("partner", to, []), untrusted: true, atoms: [TAG.text] };
+/** Starts a bridge to this cluster, and a node that can also send what no library would. */
+async function startCaller(to, keys) {
+  const partner = { ...cluster("partner", to, []), ...keys };
   const routes = [...FAILING, "mark"].map((name) => ({
     from: "partner",
     to,
@@ -102,9 +126,10 @@ async function startCaller(to) {
 }
 
 /** @returns the bytes for each shape, and then for each malformed request */
-async function measure(command) {
-  const node = await startLogging(command);
-  const caller = await startCaller(command);
+async function measure(command, kind) {
+  const { sizes, keys } = CALLERS[kind];
+  const node = await startLogging(command, `${command}_${kind}`);
+  const caller = await startCaller(`${command}_${kind}`, keys);
   const loggedBy = async (request) => {
     const before = node.printedBytes();
     await request();
@@ -115,7 +140,7 @@ async function measure(command) {
   const column = [];
   for (const build of Object.values(SHAPES)) {
     const logged = [];
-    for (const size of SIZES)
+    for (const size of sizes)
       for (const name of FAILING)
         logged.push(await loggedBy(() => caller.call(name, build(...size)).catch(() => undefined)));
     column.push(Math.max(...logged));
@@ -125,19 +150,21 @@ async function measure(command) {
   const markBytes = await loggedBy(() => undefined);
   if (Math.min(...column) < 2 * markBytes) throw new Error(`The ${command} node has logged no report.`);
 
-  for (const send of Object.values(MALFORMED))
+  for (const send of kind === "untrusted" ? Object.values(MALFORMED) : [])
     column.push(await loggedBy(() => send(SHAPES["a list in maps"](100, 14_000), caller)));
   return column.map((bytes) => Math.max(0, bytes - markBytes));
 }
 
 need("elixir");
 execFileSync("erlc", ["-o", folder, fileURLToPath(new URL("isthmus_failing.erl", import.meta.url))]);
-const columns = [await measure("erl"), await measure("elixir")];
 
 const titles = [...Object.keys(SHAPES).map((shape) => `a failure with ${shape}`), ...Object.keys(MALFORMED)];
-const rows = titles.map((title, i) => [
-  title,
-  ...columns.map((column) => String(Math.round(column[i] / 1000))),
-]);
-console.log(`\n${table(["request", "Erlang's log, kB", "Elixir's log, kB"], rows)}`);
-if (Math.max(...columns.flat()) > MAX_BYTES) process.exitCode = 1;
+for (const [kind, { maxBytes }] of Object.entries(CALLERS)) {
+  const columns = [await measure("erl", kind), await measure("elixir", kind)];
+  const rows = columns[0].map((_, i) => [
+    titles[i],
+    ...columns.map((column) => String(Math.round(column[i] / 1000))),
+  ]);
+  console.log(`\n${table([`request of the ${kind} cluster`, "Erlang's log, kB", "Elixir's log, kB"], rows)}`);
+  if (Math.max(...columns.flat()) > maxBytes) process.exitCode = 1;
+}

@@ -1,11 +1,12 @@
 // Sends random and mutated signals of every kind through a strict bridge without its second guard. A real
 // BEAM judges what arrives (test/erlang/isthmus_strict_judge.erl). ISTHMUS_STRICT_SIGNALS and
-// ISTHMUS_FIRST_SEED make a longer or another run.
+// ISTHMUS_FIRST_SEED make a longer or another run. The last tests do the same for what a function returns or
+// fails with.
 import "./second-guard-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
-import { availableRows } from "../support/peers.ts";
+import { availableRows, type OtpRelease } from "../support/peers.ts";
 import { RandomTerms } from "../support/random-terms.ts";
 import {
   atom,
@@ -26,6 +27,7 @@ const SIGNALS = Number(process.env["ISTHMUS_STRICT_SIGNALS"] ?? 12_000);
 const SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const ROUND = 40;
 const WORKER = "Elixir.App.PubSub.Adapter";
+const RESULTS = "isthmus_strict_results";
 const structs = ["Listed"];
 
 /** The pids and references of the judged cluster that the attacker has been given. */
@@ -253,4 +255,47 @@ it.each(availableRows([[25], [29]]))(
       "[answer,broadcast,call,cast,down,function]",
     );
   },
+);
+
+/** Exports the functions of test/erlang/isthmus_strict_results.erl from billing to the shop. */
+async function startResults(otp: OtpRelease) {
+  const clusters = new Clusters();
+  onTestFinished(() => clusters.stop());
+  const [shop, billing] = await Promise.all([clusters.beam("shop", otp), clusters.beam("billing", otp)]);
+  const routes = ["with_funs", "fail"].map((name) => ({
+    from: "shop",
+    to: "billing",
+    function: `${RESULTS}:${name}/1`,
+    nodes: [billing.node],
+  }));
+  await clusters.bridge(["shop", "billing"], { boundary: "strict", routes: routes as never });
+
+  const check = (name: string, count: number) =>
+    shop.eval(`${RESULTS}:${name}('bridge@127.0.0.1', lists:seq(${SEED}, ${SEED + count - 1}))`, {
+      timeoutMs: 240_000,
+    });
+  return { billing, check };
+}
+
+it.each(availableRows([[25], [29]]))(
+  "an answer loses only its funs on OTP %d, and no two of its keys become equal",
+  async (otp) => {
+    const { check } = await startResults(otp);
+    expect(await check("wrong_answers", 150)).toBe("[]");
+  },
+);
+
+it.each(availableRows([[25], [29]]))(
+  "a large failure reaches only its own node's log on OTP %d, with at most 10 MB",
+  async (otp) => {
+    const { billing, check } = await startResults(otp);
+    await billing.eval(`${RESULTS}:watch_log()`);
+
+    // A route reports this many failures at once.
+    expect(await check("wrong_failures", 20)).toBe("[]");
+    await expect.poll(() => billing.eval(`length(${RESULTS}:reports())`), { timeout: 240_000 }).toBe("20");
+    expect(await billing.eval(`[Size || {_, Size} <- ${RESULTS}:reports(), Size > 10000000]`)).toBe("[]");
+    expect(await billing.eval(`lists:keymember(whole, 1, ${RESULTS}:reports())`)).toBe("true");
+  },
+  300_000,
 );

@@ -135,16 +135,22 @@ ${route("Billing.Api.*")}${more}
 
     it("has a large, late or frequent failure reported within bounds", async () => {
       const bridge = await startBridges("strict", 1);
+      await call("charge", '"with a query " <> String.duplicate("a", 100_000)');
+      await logged("merchant with a query aaa");
+
       const costly = [
-        'String.duplicate("a", 20_000)',
+        'String.duplicate("a", 1_100_000)',
         "Bitwise.bsl(1, 8 * 600)",
-        "Enum.reduce(1..40, 0, &%{&1 => &2})",
+        "Enum.reduce(1..140, 0, &%{&1 => &2})",
       ];
       for (const argument of costly) {
         logStart = billing.output.length;
         await call("total", argument);
         await logged(/\{:too_large_to_report, :function_clause\}\n.*billing.exs:\d+: Billing.Api.total\/1/);
       }
+      await expect
+        .poll(async () => (await bridge.get("/console.json")).text, SOON)
+        .toContain("too large for that node's log");
 
       await elixir(shop, `:erpc.call(${BRIDGE}, Billing.Api, :later, [:slow, :charge, ["too late"]], 200)`);
       await expect.poll(() => bridge.output, SOON).toMatch(/Billing.Api:later\/3.*caller stopped waiting/);
@@ -153,12 +159,12 @@ ${route("Billing.Api.*")}${more}
       await resume("slow");
       await logged("merchant too late");
 
-      const large = '[:large, :charge, [String.duplicate("a", 100_000)]]';
+      const large = '[:large, :charge, ["late and large " <> String.duplicate("a", 300_000)]]';
       await elixir(shop, `:erpc.call(${BRIDGE}, Billing.Api, :later, ${large}, 200)`);
       await expect.poll(() => bridge.metric(`isthmus_calls_abandoned_total${LABELS}`), SOON).toBe(2);
       await call("hello");
       await resume("large");
-      await logged(/\{:too_large_to_report, RuntimeError\}\n.*Billing.Api.charge\/1/);
+      await logged("merchant late and large aaa");
 
       logStart = billing.output.length;
       await elixir(

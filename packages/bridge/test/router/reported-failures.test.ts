@@ -1,17 +1,20 @@
 // Which failures go back to the function's node. failure-report.test.ts covers what a report contains.
 import { raise } from "@isthmus/core";
-import { atom, parseTerm, type Term, tuple } from "@isthmus/etf";
+import { atom, equals, parseTerm, type Term, tuple } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
 import { stateOf } from "../../src/router/state-of.ts";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const LONG = { timeoutMs: 60_000 };
 const BAD_MATCH = parseTerm("{badmatch, secret}");
+const badMatchOf = (bytes: number) => tuple(atom("badmatch"), Buffer.alloc(bytes, "a"));
+const [LARGE, HUGE] = [badMatchOf(300_000), badMatchOf(2_000_000)];
+const BRIEF = parseTerm("{too_large_to_report, badmatch}");
 
 /** Starts two clusters in which billing1 has a `user`, as an OTP node does, and exports `run`. */
-async function start(run: () => Term | Promise<Term>, boundary = "strict") {
+async function start(run: () => Term | Promise<Term>, boundary = "strict", untrusted = {}) {
   const route = { from: "shop", to: "billing", function: "api:run/0", nodes: ROUTE.nodes };
-  const two = await startTwoClusters({ boundary, routes: [ROUTE, route] });
+  const two = await startTwoClusters({ boundary, untrusted, routes: [ROUTE, route] });
   const reported: Term[] = [];
   two.billing1.processes.expose({
     "api:run/0": run,
@@ -61,33 +64,57 @@ it("a server's crash is not reported, because the server logs it itself", async 
   expect(two.groupLeadersOf("raise")).toEqual([]);
 });
 
-it.each([
-  ["small", BAD_MATCH, BAD_MATCH],
-  ["large", tuple(atom("badmatch"), Buffer.alloc(2_000_000)), parseTerm("{too_large_to_report, badmatch}")],
-])("a %s failure is reported after its caller has stopped waiting", async (_, reason, expected) => {
-  let resume: (() => void) | undefined;
-  await using two = await start(async () => {
-    await new Promise<void>((resolve) => (resume = resolve));
-    return raise("error", reason);
-  });
+/** Each row has the failure, the untrusted clusters, and what the node is to log. */
+const SIZES = [
+  ["a small failure", BAD_MATCH, {}, BAD_MATCH],
+  ["a large failure", LARGE, {}, LARGE],
+  ["a huge failure", HUGE, {}, BRIEF],
+  ["a large failure for an untrusted caller", LARGE, { shop: {} }, BRIEF],
+  ["a large failure of an untrusted cluster", LARGE, { billing: {} }, BRIEF],
+] as const;
+const codesOfFailures = ({ clusters }: TwoClusters) =>
+  clusters.bridge.status().causes.flatMap(({ kind, code }) => (kind === "failed" ? [code] : []));
 
-  const waiting = new AbortController();
-  const call = two.call({ signal: waiting.signal });
-  await expect.poll(() => resume).toBeDefined();
-  await two.settled();
-  waiting.abort();
-  await expect(call).rejects.toThrow();
-  await two.settled();
+it.each(SIZES)(
+  "%s is reported, and the status says whether in full",
+  async (_, reason, untrusted, expected) => {
+    await using two = await start(() => raise("error", reason), "strict", untrusted);
+    expect(await failure(two.call())).toBe(atom("badmatch"));
 
-  resume();
-  await expect.poll(() => two.reported).toEqual([expected]);
-  expect(two.clusters.log.filter(({ message }) => message === "function failed")).toMatchObject([
-    {
-      fields: {
-        node: "billing1@billing",
-        target: "api:run/0",
-        reason: expect.stringMatching(/^error badmatch/),
+    await expect.poll(() => two.reported.map((one) => equals(one, expected))).toEqual([true]);
+    expect(codesOfFailures(two)).toEqual([expected === BRIEF ? "too_large" : "logged"]);
+  },
+);
+
+it.each(SIZES)(
+  "%s is reported after its caller has stopped waiting",
+  async (_, reason, untrusted, expected) => {
+    let resume: (() => void) | undefined;
+    const run = async () => {
+      await new Promise<void>((resolve) => (resume = resolve));
+      return raise("error", reason);
+    };
+    await using two = await start(run, "strict", untrusted);
+
+    const waiting = new AbortController();
+    const call = two.call({ signal: waiting.signal });
+    await expect.poll(() => resume).toBeDefined();
+    await two.settled();
+    waiting.abort();
+    await expect(call).rejects.toThrow();
+    await two.settled();
+
+    resume();
+    await expect.poll(() => two.reported.map((one) => equals(one, expected))).toEqual([true]);
+    expect(codesOfFailures(two)).toEqual([expected === BRIEF ? "too_large" : "logged"]);
+    expect(two.clusters.log.filter(({ message }) => message === "function failed")).toMatchObject([
+      {
+        fields: {
+          node: "billing1@billing",
+          target: "api:run/0",
+          reason: expect.stringMatching(/^error badmatch/),
+        },
       },
-    },
-  ]);
-});
+    ]);
+  },
+);
