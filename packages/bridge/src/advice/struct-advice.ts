@@ -1,5 +1,5 @@
-// Says what to do about a struct that the file does not list. No list can hold every library's dangerous structs,
-// so the advice must also be true for a struct that we have never heard of.
+// Says what to do about a struct that the file does not list. No list can hold every library's dangerous
+// structs, so the advice must also be true for a struct that we have never heard of.
 
 import { writtenName } from "@isthmus/wire";
 import { RISKY_STRUCTS } from "./pattern-warnings.ts";

@@ -1,5 +1,5 @@
-// The advice for signals of an untrusted cluster. That cluster chooses what is denied, and so what we advise. We
-// therefore offer no route, pid rule or cast to paste, and repeat the warnings of SECURITY.md.
+// The advice for signals of an untrusted cluster. That cluster chooses what is denied, and so what we advise.
+// We therefore offer no route, pid rule or cast to paste, and repeat the warnings of SECURITY.md.
 
 import { CHANNEL_SERVER } from "../plan/pub-subs.ts";
 

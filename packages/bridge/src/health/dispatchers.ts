@@ -1,9 +1,9 @@
-// Finds out which dispatchers of Phoenix.PubSub a node lacks. `router/boundary/missing-dispatchers.ts` says what
-// becomes of their broadcasts.
+// Finds out which dispatchers of Phoenix.PubSub a node lacks. `router/boundary/missing-dispatchers.ts` says
+// what becomes of their broadcasts.
 //
-// A node is asked when its PubSub appears, because it may have connected before it had loaded its code. Only a
-// clear answer makes a dispatcher missing. A dispatcher that vanishes later crashes the PubSub's worker, whose
-// restart makes us ask again.
+// A node is asked when its PubSub appears, because it may have connected before it had loaded its code. Only
+// a clear answer makes a dispatcher missing. A dispatcher that vanishes later crashes the PubSub's worker,
+// whose restart makes us ask again.
 
 import type { Clock } from "@isthmus/wire";
 import { within } from "@isthmus/wire/internal";
@@ -11,7 +11,9 @@ import { pattern } from "../plan/pattern.ts";
 import { hasFunction, MISSING_MS } from "./exported-functions.ts";
 import { canAsk, type NodeWatcher } from "./node-watcher.ts";
 
-/** How long broadcasts wait for an answer. After that, the node's last answer counts, or they go as they are. */
+/**
+ * How long broadcasts wait for an answer. After that, the node's last answer counts, or they go as they are.
+ */
 export const PATIENCE_MS = 2000;
 const DISPATCH = { function: pattern("dispatch"), arity: 3, isMisspelt: false };
 

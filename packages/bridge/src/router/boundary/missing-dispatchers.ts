@@ -1,9 +1,9 @@
 // Keeps a broadcast from naming a dispatcher that its receiving node lacks.
 //
-// The PubSub's worker would crash on each such broadcast, and a few crashes stop the node's application. A node
-// without `Phoenix.Channel.Server` has no channels, and that module treats all other subscribers as the default
-// dispatcher does. So such a node gets the broadcast with the default. Any other dispatcher may keep a message
-// from some subscribers, so a node that lacks it gets nothing.
+// The PubSub's worker would crash on each such broadcast, and a few crashes stop the node's application. A
+// node without `Phoenix.Channel.Server` has no channels, and that module treats all other subscribers as the
+// default dispatcher does. So such a node gets the broadcast with the default. Any other dispatcher may keep
+// a message from some subscribers, so a node that lacks it gets nothing.
 //
 // This runs after the policy has allowed the broadcast, and never lets a denied one cross.
 

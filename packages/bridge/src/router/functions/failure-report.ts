@@ -20,7 +20,9 @@ const ERROR = atom("error");
 /** Without a monitor, the node does not send us the failure a second time. */
 const NO_OPTIONS = new TermBody().of([]);
 
-/** The node prints a failure, and with it whatever the caller has sent. So only this much is reported whole. */
+/**
+ * The node prints a failure, and with it whatever the caller has sent. So only this much is reported whole.
+ */
 export interface ReportLimits {
   readonly maxBytes: number;
   readonly terms: { readonly maxElements: number; readonly maxDepth: number };
@@ -58,7 +60,8 @@ export interface FailedCall {
 }
 
 /**
- * Hands a failure back to its node, if the route's rate allows that. Only an OTP node at this site has a `user`.
+ * Hands a failure back to its node, if the route's rate allows that. Only an OTP node at this site has a
+ * `user`.
  * @returns whether the failure is known to be too large for a report with its values
  */
 export function reportFailure({ calling, connection, signal, call }: FailedCall, reduced: Reduced): boolean {
@@ -80,7 +83,8 @@ export function reportFailure({ calling, connection, signal, call }: FailedCall,
 }
 
 /**
- * The arguments with which `erlang:raise/3` repeats the failure in `signal`, and whether they have its values.
+ * The arguments with which `erlang:raise/3` repeats the failure in `signal`, and whether they have its
+ * values.
  * @param mfa the called function, if it is known
  */
 export function reportOf(

@@ -1,8 +1,9 @@
 // OTP's logger may give each element of a term a line of its own, and indents that line by the element's
 // depth. So a term of a few kilobytes can fill megabytes of a log with spaces.
 //
-// `indentationOf` is a rough measure that suits small terms. In a term of a megabyte it would take ordinary text
-// for a flood, and overlook what a long tag adds, so `spacesOf` follows the layout of `io_lib_pretty` instead.
+// `indentationOf` is a rough measure that suits small terms. In a term of a megabyte it would take ordinary
+// text for a flood, and overlook what a long tag adds, so `spacesOf` follows the layout of `io_lib_pretty`
+// instead.
 
 import { Atom, BitString, ImproperList, NativeRecord, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { isBytes } from "@isthmus/etf/internal";
@@ -26,8 +27,8 @@ export function indentationOf(term: Term, depth = 0): number {
 }
 
 /**
- * The most spaces with which all the lines of a printed term can start together. The length of each atom counts
- * too, because two bytes of a signal can stand for a very long one.
+ * The most spaces with which all the lines of a printed term can start together. The length of each atom
+ * counts too, because two bytes of a signal can stand for a very long one.
  */
 export function spacesOf(term: Term, column = 0, depth = 0): number {
   if (term instanceof Atom) return column + term.text.length;
