@@ -193,9 +193,12 @@ export class Dialer {
   #failed(attempt: Connecting, cause: unknown): void {
     const { node, delays, events } = this.#options;
     const error = connectFailed(node, cause);
-    const changed = this.#error?.code !== error.code;
     this.#failures += 1;
-    this.#error = error;
+    // A node without TLS closes the connection at about the time when we give up. The timeout says less, and
+    // the cause would otherwise change with every attempt.
+    const isSameCause = this.#error?.code === "TLS_PEER_NOT_TLS" && error.code === "HANDSHAKE_TIMEOUT";
+    const changed = !isSameCause && this.#error?.code !== error.code;
+    if (!isSameCause) this.#error = error;
     const retryMs = delays.afterFailure(this.#failures, error.code.startsWith("HANDSHAKE_"));
     this.#wait(retryMs);
     this.#release(attempt);

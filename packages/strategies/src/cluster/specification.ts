@@ -72,11 +72,17 @@ export async function readTopology(
   const guard = given.guard && readOptions(`guard of ${what}`, GUARD_OPTIONS, given.guard);
   const settings = {
     strategy: await create(),
+    strategyName: await nameOf(strategy),
     recreate: source.repeatable ? create : undefined,
     rules: removalRules({ compat: given.compat, ...withoutUndefined({ removal, guard }) }),
     compat: given.compat,
   };
   return { settings, hooks };
+}
+
+async function nameOf(strategy: TopologySpecification["strategy"]): Promise<string | undefined> {
+  if (typeof strategy === "string") return (await loadStrategy(strategy)).strategyName;
+  return "strategyName" in strategy ? strategy.strategyName : undefined;
 }
 
 interface StrategySource {
