@@ -50,11 +50,24 @@ export function repeated(before: Scrape, after: Scrape, { bridges = 3, minutes =
 export function firedAlerts(pool: readonly Recording[], from = 0): string[] {
   const minutes = pool[0]!.length - 1;
   const expr = `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${minutes - from}m]))`;
-  // promtool can only compare, so we expect nothing and read the alerts from its complaint.
+  return evaluate(pool, expr, [minutes])
+    .map(({ labels }) => labels["alertname"]!)
+    .sort();
+}
+
+export interface Sample {
+  readonly minute: number;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+/** The results of a query at these minutes, or else at each one. */
+export function evaluate(pool: readonly Recording[], expr: string, minutes = [...pool[0]!.keys()]): Sample[] {
+  // promtool can only compare, so we expect nothing and read the results from its complaints.
   const test = {
     interval: "1m",
     input_series: pool.flatMap(seriesOf),
-    promql_expr_test: [{ expr, eval_time: `${minutes}m`, exp_samples: [] }],
+    promql_expr_test: minutes.map((minute) => ({ expr, eval_time: `${minute}m`, exp_samples: [] })),
   };
 
   const folder = mkdtempSync(join(tmpdir(), "isthmus-"));
@@ -64,9 +77,29 @@ export function firedAlerts(pool: readonly Recording[], from = 0): string[] {
   const { status, stdout, stderr, error } = spawnSync("promtool", ["test", "rules", file]);
   rmSync(folder, { recursive: true });
 
-  const names = Array.from(`${stdout}${stderr}`.matchAll(/\{alertname="(\w+)"\}/g), ([, name]) => name!);
-  if (status !== 0 && names.length === 0) throw error ?? new Error(`promtool failed: ${stdout}${stderr}`);
-  return names.sort();
+  const complaints = [
+    ...`${stdout}${stderr}`.matchAll(/time: (?:(\d+)h)?(?:(\d+)m)?.*\n.*exp: nil\n.*got: (.*)/g),
+  ];
+  if (status !== 0 && complaints.length === 0)
+    throw error ?? new Error(`promtool failed: ${stdout}${stderr}`);
+  return complaints.flatMap(([, hours = 0, rest = 0, samples]) =>
+    Array.from(samples!.matchAll(/\{(.*?)\} ([^\s,]+)/g), ([, labels, value]) => ({
+      minute: 60 * Number(hours) + Number(rest),
+      labels: Object.fromEntries(Array.from(labels!.matchAll(/(\w+)="(.*?)"/g), (pair) => pair.slice(1))),
+      value: Number(value),
+    })),
+  );
+}
+
+/** The first and the last minute of each unbroken run of samples. */
+export function periodsOf(samples: readonly Sample[]): { first: number; last: number }[] {
+  const periods: { first: number; last: number }[] = [];
+  for (const minute of new Set(samples.map((one) => one.minute))) {
+    const open = periods.at(-1);
+    if (open?.last === minute - 1) open.last = minute;
+    else periods.push({ first: minute, last: minute });
+  }
+  return periods;
 }
 
 function seriesOf(recording: Recording, bridge: number): { series: string; values: string }[] {

@@ -1,12 +1,12 @@
 // Makes one row of facts for each node of a cluster. The console and the CLI share it.
 
 /** @import { ClusterStatus, ConnectionFacts, LossReason } from "@isthmus/bridge" */
-import { ago, counted, duration, size, times } from "./words.js";
+import { ago, counted, duration, ownNodes, size, times } from "./words.js";
 
 /**
  * @typedef {object} NodeRow
  * @property {string} node
- * @property {"connected" | "missing" | "lost"} presence a missing node is one that the bridge still dials
+ * @property {"connected" | "missing" | "lost"} presence a missing node is one that should be connected
  * @property {"away" | "slow" | "up" | "hidden" | "idle"} state
  * @property {string} note
  * @property {ConnectionFacts | undefined} facts
@@ -17,6 +17,8 @@ const MAX_ROWS = 20;
 /** A round trip is unusual if it takes this long, and this many times as long as the cluster's median. */
 const OUTLIER = { ms: 100, factor: 5 };
 const SLOW_TRIP_MS = 2000;
+/** Kubernetes waits for up to five minutes before it restarts a pod, and DNS does not list it meanwhile. */
+const CRASH_LOOP = { losses: 3, seconds: 900 };
 
 /** @type {Record<LossReason, string>} */
 const REASONS = {
@@ -29,15 +31,59 @@ const REASONS = {
 };
 
 /**
+ * The nodes that have closed their connection, and that discovery no longer lists. The bridge dials them for
+ * another minute, but they are no problem. That is not so in a crash loop, or if the whole cluster has gone.
+ * @param {ClusterStatus} cluster
+ * @returns {Set<string>}
+ */
+export function departedNodes(cluster) {
+  const { topologies, connections = [] } = cluster;
+  const unlisted = new Set(topologies.flatMap((topology) => topology.unlisted ?? []));
+  if (unlisted.size === 0 || ownNodes(cluster).length === 0) return new Set();
+
+  const isExpected = (/** @type {string} */ name) =>
+    topologies.some(({ nodes, unlisted }) =>
+      nodes.some((one) => one.node === name && (!unlisted?.includes(name) || refusesBridge(one))),
+    );
+  const departed = connections.filter(
+    (one) => unlisted.has(one.node) && hasClosed(one) && !isExpected(one.node),
+  );
+  return new Set(departed.map(({ node }) => node));
+}
+
+/**
+ * A node that exits with unread data resets its connection, so that counts too.
+ * @param {ConnectionFacts} facts
+ */
+function hasClosed({ connectedSeconds, losses }) {
+  const recent = losses.filter(({ secondsAgo }) => secondsAgo < CRASH_LOOP.seconds);
+  const reason = losses[0]?.reason;
+  if (connectedSeconds !== undefined || recent.length >= CRASH_LOOP.losses) return false;
+  return reason === "closed" || reason === "reset";
+}
+
+/**
+ * Whether a node is running, but refuses the bridge's cookie or fails TLS.
+ * @param {ClusterStatus["topologies"][number]["nodes"][number]} node
+ */
+export function refusesBridge({ error = "", systemError = "ECONNRESET" }) {
+  if (error === "HANDSHAKE_COOKIE_REJECTED" || error === "HANDSHAKE_PEER_SPEAKS_TLS") return true;
+  // This code also stands for a socket that has never connected.
+  return error === "TLS_CLOSED" ? systemError === "ECONNRESET" : error.startsWith("TLS_");
+}
+
+/**
  * The nodes that are connected or should be, with those that are away first.
  * @param {ClusterStatus} cluster
  */
-export function nodesOf({ connected, topologies, connections = [] }) {
+export function nodesOf(cluster) {
+  const { connected, topologies, connections = [] } = cluster;
+  const departed = departedNodes(cluster);
   const factsOf = new Map(connections.map((facts) => [facts.node, facts]));
   /** @type {Map<string, NodeRow>} */
   const rows = new Map();
   for (const { node, state, error } of topologies.flatMap(({ nodes }) => nodes))
-    if (state !== "connected")
+    if (state !== "connected" && !departed.has(node))
       rows.set(node, {
         node,
         presence: "missing",

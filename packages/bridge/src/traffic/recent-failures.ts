@@ -24,6 +24,15 @@ const MAX_TALLIES = 30;
 /** `IsthmusCallsFail` has the same threshold. */
 export const FREQUENT_SHARE = 0.05;
 /**
+ * One broken bridge or caller of two fails half of the calls, and one of three fails a third. An outage
+ * begins between the two, and ends at a lower share, so that chance does not switch it on and off.
+ * `IsthmusFunctionDown` begins at the same share.
+ */
+export const OUTAGE_SHARE = 0.42;
+const LASTING_OUTAGE_SHARE = 0.37;
+/** Among fewer calls, a third often looks like that share by chance. */
+const MANY_CALLS = 300;
+/**
  * An outage ends early once four in five calls have succeeded for this long, if there were enough calls to
  * tell.
  */
@@ -45,6 +54,7 @@ export class RecentFailures {
   #others: Tally | undefined;
   /** Oldest first. */
   readonly #slices: Slice[] = [];
+  #hadOutageShare = false;
 
   /** @param successes returns how many calls have succeeded since the bridge started */
   constructor(successes: () => number) {
@@ -86,14 +96,18 @@ export class RecentFailures {
 
   /**
    * The main causes if, since some recent moment, at least five and at least half of the calls have failed.
+   * `OUTAGE_SHARE` is enough if that is the share of many calls, or of all since the failures began.
    */
   causesOfOutage(now: number): Tally[] {
     const successes = this.#successes();
     const counts = new Map<Tally, number>();
     let failures = 0;
     let causes: Tally[] = [];
+    const share = this.#hadOutageShare ? LASTING_OUTAGE_SHARE : OUTAGE_SHARE;
+    this.#hadOutageShare = false;
 
-    for (const slice of this.#slicesSinceRecovery(totalOf, now)) {
+    const slices = this.#slicesSinceRecovery(totalOf, now);
+    for (const slice of slices) {
       const isPast = now - slice.lastAt >= RECOVERY_MS;
       const hasRecovered = successes - slice.successesUntilLast >= Math.max(RECOVERY_CALLS, 4 * failures);
       if (isPast && (hasRecovered || causes.length > 0)) break;
@@ -102,7 +116,11 @@ export class RecentFailures {
         increase(counts, tally, count);
         failures += count;
       }
-      if (failures >= Math.max(MIN_FAILURES, successes - slice.successesBefore)) causes = mainCauses(counts);
+      const calls = failures + successes - slice.successesBefore;
+      const isEnough = calls >= MANY_CALLS || slice === slices.at(-1);
+      if (failures < Math.max(MIN_FAILURES, (isEnough ? share : 0.5) * calls)) continue;
+      causes = mainCauses(counts);
+      if (calls >= MANY_CALLS) this.#hadOutageShare = true;
     }
     return causes;
   }

@@ -1,3 +1,4 @@
+import { RecentSenders } from "./recent-senders.ts";
 import type { TextBudget } from "./text-budget.ts";
 
 /**
@@ -70,6 +71,8 @@ export class Tally {
   readonly targets: RecentNames;
   readonly nodes: RecentNames;
   readonly places: RecentNames;
+  /** Only a `rate` has them. */
+  readonly senders: RecentSenders | undefined;
   readonly budgets: Budgets;
   readonly #held: string[];
   /** When it last happened to a caller other than the latest one. */
@@ -85,6 +88,7 @@ export class Tally {
     this.targets = new RecentNames(budgets.names);
     this.nodes = new RecentNames(budgets.names);
     this.places = new RecentNames(budgets.names);
+    this.senders = first.code === "rate" ? new RecentSenders() : undefined;
   }
 
   /** @returns undefined if the budget has no room for another cause */
@@ -109,6 +113,7 @@ export class Tally {
     this.targets.add(target, now);
     this.nodes.add(node, now);
     this.places.add(place, now);
+    if (node !== undefined) this.senders?.add(node, now);
   }
 
   /** The calling node, if all the recent occurrences have the same one. */

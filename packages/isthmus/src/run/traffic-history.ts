@@ -80,10 +80,13 @@ export class TrafficHistory {
       .sort((a, b) => b.at - a.at)
       .slice(0, MAX_SILENT);
     const nodes = bridge.targets.flatMap((target) => target.nodes);
+    // As in the routes' rows, casts count only if some were refused and nothing was called.
+    const hasOnlyCasts = total("failures") > 0 && total("ended") === 0;
+    const successes = total(hasOnlyCasts ? "casts" : "successes");
     return {
       seconds: Math.round((now - (this.#periods[0]?.start ?? this.#sampledAt)) / 1000),
-      calls: total("successes") + Math.max(0, total("failures") - total("cancelled")),
-      successes: total("successes"),
+      calls: successes + Math.max(0, total("failures") - total("cancelled")),
+      successes,
       cancelled: total("cancelled"),
       inFlight: sum(nodes.map(({ inFlight }) => inFlight)),
       onSilentNodes: sum(nodes.map(({ state, inFlight }) => (state === "silent" ? inFlight : 0))),
@@ -149,6 +152,9 @@ function countsOf(traffic: TrafficStatus) {
     failures: name === "(group)" ? 0 : unsuccessful,
     cancelled,
     messages: oneWay,
+    casts: name === "(group)" ? 0 : oneWay,
+    /** The calls that were forwarded and have ended. */
+    ended: successful - oneWay + traffic.failures,
     timed: sum(traffic.durations),
     durationMs: traffic.durationMs,
   };

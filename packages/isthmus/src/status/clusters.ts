@@ -3,6 +3,7 @@
 
 import type { BridgeStatus, ClusterStatus, LeftOutNode } from "@isthmus/bridge";
 import { groupBy } from "@isthmus/bridge/internal";
+import { departedNodes, refusesBridge } from "../../console/nodes.js";
 import type { Problem } from "../../console/overview.js";
 import { firstFew, keyOf, ownNodes, routeNodes, sharedGroups } from "../../console/words.js";
 import { type Code, judged } from "./kinds.ts";
@@ -55,9 +56,9 @@ export function isStandby({ id }: ClusterStatus, bridge: BridgeStatus): boolean 
  * outage.
  */
 export function hasStoppedCallers(cluster: ClusterStatus, bridge: BridgeStatus): boolean {
-  const { id, site, clients, topologies } = cluster;
-  if (site !== undefined || clients || mayBeRunning(cluster, bridge)) return false;
-  if (topologies.some(({ discoveryError }) => discoveryError !== undefined)) return false;
+  const { id, site, clients } = cluster;
+  if (site !== undefined || clients || mayBeRunning(cluster, bridge) || failsToDiscover(cluster))
+    return false;
   const entries = [...bridge.targets, ...bridge.groups, ...bridge.mirrors];
   return entries.some(({ from }) => from === id) && entries.every(({ to }) => to !== id);
 }
@@ -74,7 +75,10 @@ export function leftOutNodes({ pool, clusters }: BridgeStatus): LeftOutNode[] {
   });
 }
 
-export function connectionProblems({ id, topologies, unfound = [] }: ClusterStatus): Problem[] {
+/** @param lockedOut the nodes that already have an entry */
+export function connectionProblems(cluster: ClusterStatus, lockedOut: readonly string[]): Problem[] {
+  const { id, topologies, unfound = [] } = cluster;
+  const omitted = new Set([...departedNodes(cluster), ...lockedOut]);
   const discoveries = topologies.map(({ topology, discoveryError, discoveryReason }) => ({
     what: topology === "discovery" ? topology : `discovery ${topology}`,
     code: discoveryError,
@@ -83,7 +87,7 @@ export function connectionProblems({ id, topologies, unfound = [] }: ClusterStat
   const nodes = topologies.flatMap(({ nodes, failedHosts = [] }) => [
     ...failedHosts.map(({ host, code, reason }) => ({ what: `host ${host}`, code, reason })),
     ...nodes
-      .filter(({ state }) => state !== "connected")
+      .filter(({ node, state }) => state !== "connected" && !omitted.has(node))
       .map(({ node, error, reason }) => ({ what: node, code: error, reason })),
   ]);
   const problems = [
@@ -139,6 +143,8 @@ export function withClusterEntries(
     const reasons = own.filter(({ code }) => REASONS.includes(code));
     const effects = own.filter((one) => !reasons.includes(one));
     const outages = effects.flatMap(({ outages = [] }) => outages);
+    // The nodes that the bridge dials may have been replaced since discovery last named them.
+    const rank = ({ code }: Problem): number => Number(code === "discovery_fails" && !isRefusing(cluster));
     const worstFirst = effects.toSorted(
       (a, b) => Number(b.level === "outage") - Number(a.level === "outage"),
     );
@@ -149,7 +155,7 @@ export function withClusterEntries(
       id: `unreachable ${cluster.id}`,
       cluster: cluster.id,
       title: reasonOf(cluster, bridge),
-      details: reasons.flatMap(({ title, details }) => [title, ...details]),
+      details: reasons.sort((a, b) => rank(b) - rank(a)).flatMap(({ title, details }) => [title, ...details]),
       affected: [
         ...new Set([...worstFirst.flatMap(({ effect }) => effect ?? []), ...lostBroadcasts(cluster, bridge)]),
       ],
@@ -209,7 +215,7 @@ function mayBeRunning(cluster: ClusterStatus, bridge: BridgeStatus): boolean {
   return (
     lacksNats(cluster, bridge) ||
     ownNodes(cluster).length > 0 ||
-    failuresOf(cluster).some((node) => !hasStopped(node)) ||
+    failuresOfRunning(cluster).length > 0 ||
     sites.some(({ peer, lastReason }) => peer === cluster.site && TRUNK_FAILURES.has(lastReason?.code))
   );
 }
@@ -220,10 +226,27 @@ function lostBroadcasts({ id }: ClusterStatus, { groups }: BridgeStatus): string
     .map((entry) => `No message to ${sharedGroups(entry)} crosses from ${entry.from} to ${entry.to}.`);
 }
 
-type DialedNode = ClusterStatus["topologies"][number]["nodes"][number];
+export type DialedNode = ClusterStatus["topologies"][number]["nodes"][number];
 
 function failuresOf({ topologies }: ClusterStatus): DialedNode[] {
   return topologies.flatMap(({ nodes }) => nodes.filter(({ error }) => error !== undefined));
+}
+
+/** A name without records says that its nodes have stopped, although their addresses may only time out. */
+function failuresOfRunning({ topologies }: ClusterStatus): DialedNode[] {
+  return topologies.flatMap(({ nodes, hasNoRecords }) =>
+    nodes.filter((node) =>
+      hasNoRecords ? refusesBridge(node) : node.error !== undefined && !hasStopped(node),
+    ),
+  );
+}
+
+function isRefusing(cluster: ClusterStatus): boolean {
+  return failuresOf(cluster).some(refusesBridge);
+}
+
+function failsToDiscover({ topologies }: ClusterStatus): boolean {
+  return topologies.some(({ discoveryError, hasNoRecords }) => discoveryError !== undefined && !hasNoRecords);
 }
 
 /**
@@ -245,15 +268,17 @@ function reasonOf(cluster: ClusterStatus, bridge: BridgeStatus): string {
   if (connected.length > 0) return `The nodes of ${id} do not answer.`;
 
   const failures = failuresOf(cluster);
-  const error = failures.find((node) => !hasStopped(node))?.error;
+  if (failsToDiscover(cluster) && !isRefusing(cluster)) return `Discovery fails for ${id}.`;
+  const error = (failures.find(refusesBridge) ?? failuresOfRunning(cluster)[0])?.error;
   if (error === "HANDSHAKE_COOKIE_REJECTED") return `The nodes of ${id} refuse the bridge's cookie.`;
   if (error?.startsWith("TLS_")) return `TLS fails with the nodes of ${id} (${error}).`;
   if (error?.startsWith("HANDSHAKE_")) return `The handshake fails with the nodes of ${id} (${error}).`;
   if (error !== undefined) return `Connections to ${id} time out or are blocked (${error}).`;
+  if (topologies.some(({ hasNoRecords }) => hasNoRecords))
+    return `The nodes of ${id} have stopped, or have no DNS records.`;
   if (failures.some(({ error }) => error !== "NODE_NOT_REGISTERED"))
     return `The nodes of ${id} have stopped, or their ports are closed.`;
   if (failures.length > 0) return `The nodes of ${id} have stopped, or epmd does not know them.`;
-  if (topologies.some(({ discoveryError, failedHosts }) => discoveryError ?? failedHosts))
-    return `Discovery fails for ${id}.`;
+  if (topologies.some(({ failedHosts }) => failedHosts)) return `Discovery fails for ${id}.`;
   return `The bridge is connected to no node of ${id}.`;
 }

@@ -7,6 +7,7 @@ import { counted, firstFew, keyOf, readable } from "../../console/words.js";
 import type { UnreadyReason } from "../admin/readiness.ts";
 import { connectionProblems, withClusterEntries } from "./clusters.ts";
 import { conditionsOf, problem } from "./conditions.ts";
+import { lockedOutProblems } from "./locked-out.ts";
 import { keepsStalling } from "./recent.ts";
 import type { Report } from "./report.ts";
 import { failingNodes, routeProblems } from "./routes.ts";
@@ -15,21 +16,32 @@ const MAX_HOLDS = 2;
 const MAX_NODES = 3;
 const MAX_CLUSTERS = 8;
 
-/** @param elsewhere the keys of the routes that another bridge of the pool serves */
-export function currentProblems(report: Report, elsewhere: ReadonlySet<string>): Problem[] {
+/**
+ * @param elsewhere the keys of the routes that another bridge of the pool serves
+ * @param asked the bridges that were asked, including this one
+ */
+export function currentProblems(
+  report: Report,
+  elsewhere: ReadonlySet<string>,
+  asked: readonly Report[],
+): Problem[] {
   const { bridge, unready, uptimeSeconds } = report;
   const own = [...describeUnready(unready), ...conditionsOf(report, Date.now())];
   // A standby has no bridge.
   if (bridge === undefined) return own;
 
   const routes = routeProblems(bridge, uptimeSeconds, elsewhere);
+  const pool = asked.flatMap((one) => (one.bridge?.pool?.name === bridge.pool?.name && one.bridge) || []);
+  const lockedOut = lockedOutProblems(bridge, pool);
+  const lockedOutNodes = lockedOut.flatMap(({ nodes = [] }) => nodes);
   const all = [
     ...own,
     ...held(bridge),
     ...routes,
     ...sickNodes(report, bridge),
     ...waitingCalls(report, bridge, routes),
-    ...bridge.clusters.flatMap(connectionProblems),
+    ...lockedOut,
+    ...bridge.clusters.flatMap((cluster) => connectionProblems(cluster, lockedOutNodes)),
   ];
   return withClusterEntries(all, bridge, elsewhere);
 }

@@ -43,6 +43,7 @@ export const KINDS = {
 
   cluster_unreachable: { level: byService, alerts: ["IsthmusClusterAway", "IsthmusCallersStopped"] },
   callers_lost: { level: byService, alerts: ["IsthmusClusterAway", "IsthmusCallersStopped"] },
+  caller_locked_out: { level: outage, alerts: ["IsthmusCallerLockedOut"] },
   standby_unreachable: { level: warning, alerts: ["IsthmusStandbyAway"] },
   trunk_down: { level: warning, alerts: ["IsthmusTrunkSessionLost", "IsthmusTrunkUnstable"] },
   wrong_cookie: { level: warning, alerts: ["IsthmusWrongCookie"] },
@@ -71,8 +72,8 @@ export const KINDS = {
   record_not_written: { level: warning, alerts: [] },
   spans_not_exported: { level: warning, alerts: [] },
   log_lost: { level: warning, alerts: ["IsthmusLogLost"] },
-  node_missing: { level: warning, alerts: ["IsthmusNodeMissing"] },
   discovery_fails: { level: warning, alerts: ["IsthmusDiscoveryFails"] },
+  node_missing: { level: warning, alerts: ["IsthmusNodeMissing"] },
 
   // These are normal for a moment, so only their alerts, which wait, are warnings.
   pool_differs: { level: notice, alerts: ["IsthmusPoolDiffers"] },

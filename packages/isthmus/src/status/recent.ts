@@ -1,7 +1,7 @@
 // Reads what the daemons have added to their status from their samples (see `run/history.ts`).
 
 import { createHash } from "node:crypto";
-import { groupBy } from "@isthmus/bridge/internal";
+import { groupBy, OUTAGE_SHARE } from "@isthmus/bridge/internal";
 import type { Evidence, Problem } from "../../console/overview.js";
 import { isSerious, keyOf, sum } from "../../console/words.js";
 import { type Code, KINDS, LEVELS } from "./kinds.ts";
@@ -76,8 +76,8 @@ function causeIn([first]: readonly string[], code: string): string[] {
 }
 
 /**
- * The keys of the functions that work on some bridge, and most of whose calls have succeeded in the whole
- * pool. `IsthmusFunctionDown` has the same threshold.
+ * The keys of the functions that work on some bridge, and whose share of failures in the whole pool is too
+ * small for an outage. `IsthmusFunctionDown` has the same threshold.
  */
 export function workingInPool(reports: readonly Report[]): Set<string> {
   const running = reports.filter(({ bridge }) => bridge !== undefined);
@@ -95,9 +95,11 @@ export function workingInPool(reports: readonly Report[]): Set<string> {
       works: one.successes > 0 && !down.has(keyOf(one)),
     }));
   });
-  const working = [...groupBy(all, (one) => [keyOf(one)])].filter(
-    ([, same]) => same.some(({ works }) => works) && sum(same.map((one) => one.successes - one.failures)) > 0,
-  );
+  const working = [...groupBy(all, (one) => [keyOf(one)])].filter(([, same]) => {
+    const failures = sum(same.map((one) => one.failures));
+    const calls = failures + sum(same.map((one) => one.successes));
+    return same.some(({ works }) => works) && failures < OUTAGE_SHARE * calls;
+  });
   return new Set(working.map(([key]) => key));
 }
 

@@ -34,7 +34,12 @@ it("the alert rules are valid, and fire as their tests expect", () => {
   expect(promtool(["check", "rules", `${folder}alerts.yaml`])).toContain("SUCCESS");
   const tests = fileURLToPath(new URL("alerts.test.yaml", import.meta.url));
   promtool(["test", "rules", tests]);
-  const tested = ["alerts.test.yaml", "pools.debian.real.test.ts", "verdicts.debian.real.test.ts"]
+  const tested = [
+    "alerts.test.yaml",
+    "pools.debian.real.test.ts",
+    "verdicts.debian.real.test.ts",
+    "half-outages.debian.real.test.ts",
+  ]
     .map((file) => readFileSync(new URL(file, import.meta.url), "utf8"))
     .join();
   const alerts = readFileSync(`${folder}alerts.yaml`, "utf8").matchAll(/alert: (\w+)/g);

@@ -166,7 +166,7 @@ describe.each(["namespace", "cluster"])("two pools with one name, whose targets 
     check([{}, {}, held], {
       [FIRING]: alert("IsthmusRolloutHeld", "warning"),
       [UNSERVED]: { "{}": 0 },
-      [panel("Held bridges")]: { "{}": 1 },
+      [perPool("Pool problems", 4)]: { [`{${label}="us"}`]: 1 },
     });
   });
 

@@ -185,3 +185,29 @@ export function changed(id: string, change: (cluster) => object) {
     clusters: bridge.clusters.map((one) => (one.id === id ? { ...one, ...change(one) } : one)),
   });
 }
+
+/**
+ * Makes the status say that discovery has found these nodes besides the connected ones, and why the bridge
+ * cannot dial them.
+ */
+export function dialing(id: string, failures: Record<string, object>, topology: object = {}) {
+  const nodes = Object.entries(failures).map(([node, one]) => ({
+    node,
+    state: "waiting",
+    attempts: 3,
+    ...one,
+  }));
+  return changed(id, () => ({
+    topologies: [{ topology: "discovery", strategy: "dns-poll", nodes, ...topology }],
+  }));
+}
+
+/** The same for a cluster that has no connection. */
+export function absent(id: string, failures: Record<string, object>, topology: object = {}) {
+  return (bridge) => changed(id, () => ({ connected: [] }))(dialing(id, failures, topology)(bridge));
+}
+
+export const WRONG_COOKIE = { error: "HANDSHAKE_COOKIE_REJECTED", reason: "The cookies differ." };
+export const NO_HOST = { error: "EPMD_UNREACHABLE", systemError: "EHOSTUNREACH", reason: "Start epmd." };
+export const DNS_FAILS = { discoveryError: "DISCOVERY_FAILED", discoveryReason: "10.0.0.2 does not answer." };
+export const NO_RECORDS = { ...DNS_FAILS, discoveryReason: "The name does not exist.", hasNoRecords: true };
