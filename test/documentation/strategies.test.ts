@@ -26,8 +26,10 @@ it("the guide names every strategy", () => {
 
 it.each(readdirSync(new URL("packages", root)))("typesVersions of %s has every public entry", (name) => {
   const { exports, typesVersions } = manifestOf(name);
-  const entries = Object.entries(exports)
-    .filter(([entry, { types }]) => entry !== "." && entry !== "./internal" && types !== undefined)
-    .map(([entry, { types }]) => [entry.slice("./".length), expect.arrayContaining([types])]);
-  expect(typesVersions?.["*"] ?? {}).toMatchObject(Object.fromEntries(entries));
+  const paths = typesVersions?.["*"] ?? {};
+  for (const [entry, { types }] of Object.entries(exports)) {
+    if (entry === "." || entry === "./internal" || types === undefined) continue;
+    const short = entry.slice("./".length);
+    expect(paths[short] ?? paths["*"]?.map((path) => path.replace("*", short))).toContain(types);
+  }
 });
