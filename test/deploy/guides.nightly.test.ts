@@ -100,7 +100,7 @@ async function beginTls(application: string, nodes: readonly string[]): Promise<
 
   file = withAddition(file, fromTlsGuide(application, "clusters:"));
   writeFileSync(inExample("isthmus.yaml"), file);
-  await shell(fromTlsGuide(application, "install -o"), fromGuide("tls", "isthmus@4391"));
+  await shell(fromTlsGuide(application, "install -o"), fromGuide("tls", "restart isthmus@4391"));
   await expect
     .poll(() => shell("curl --silent http://127.0.0.1:4391/metrics"), SOON)
     .toMatch(/^isthmus_pool_held\S* 1$/m);
@@ -134,7 +134,7 @@ describeNetwork("a growing deployment", () => {
       await restart(BILLINGS[0]);
       await expect.poll(() => statusOf(4391), SOON).toMatch(new RegExp(`route .*charge/1.*: ${BILLINGS[0]}`));
       await isReady(4391);
-      await shell(fromGuide("tls", "isthmus@4392"));
+      await shell(fromGuide("tls", "restart isthmus@4392"));
       await restart(BILLINGS[1]);
       await bothServe();
     });
@@ -145,7 +145,7 @@ describeNetwork("a growing deployment", () => {
     await withCalls(() => beginTls("shop", SHOPS));
     for (const node of SHOPS) await replaceShop(node);
     await withCalls(async () => {
-      await shell(fromGuide("tls", "isthmus@4392"));
+      await shell(fromGuide("tls", "restart isthmus@4392"));
       await isReady(4392);
     });
     await expectTls(SHOPS);
