@@ -18,7 +18,7 @@ export interface PgOptions {
   readonly scope?: string | Atom;
   /**
    * The maximum number of memberships that another node may announce. Further memberships are ignored and
-   * logged.
+   * logged. With 0, the scope only announces its own members, and logs nothing about the others.
    *
    * When the total over all nodes reaches ten times `maxMembersPerNode` or ten times `maxNameBytesPerNode`,
    * both limits drop to 1% of their configured values.
