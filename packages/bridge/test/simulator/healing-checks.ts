@@ -9,8 +9,8 @@ import { runFor } from "./time.ts";
 const SERVICES = { orders: ORDERS, jobs: tuple(atom("module"), atom("jobs")) };
 const ARRIVAL_MS = 400;
 /**
- * One list answers our question. A second may answer a question from the connection before, and we then ask for
- * a third if we have missed the node's own question.
+ * A bridge normally asks once. It asks again if the answer to a question from an earlier connection comes
+ * first, or if it has missed the node's own question.
  */
 const LISTS_PER_CONNECTION = 3;
 
@@ -51,7 +51,7 @@ function surplusLists({ nodes, members }: HealingPool): Problem[] {
     members.flatMap((member) => {
       const counts = largeLists.get(beam.connections.get(bridgeName(member, cluster)))?.values() ?? [];
       const most = Math.max(0, ...counts);
-      const text = `${name} has sent its large list ${most} times on one connection of bridge ${member.index}`;
+      const text = `${name} was asked for its large list ${most} times on one connection of bridge ${member.index}`;
       return most > LISTS_PER_CONNECTION + member.reloads ? [{ rule: "no surplus lists", text }] : [];
     }),
   );
@@ -59,12 +59,15 @@ function surplusLists({ nodes, members }: HealingPool): Problem[] {
 
 function viewsOfBridges(world: HealingPool): Problem[] {
   const exported = world.in("billing").flatMap(({ members }) => members).length;
+  // A new bridge that has seen another use the primary stays held for ten minutes after the primary has gone.
+  const mayBeHeld = !world.in("billing")[0].serves;
   return world.members.flatMap((member) => {
     const { pool, groups } = member.bridge.status();
     const who = `bridge ${member.index}`;
     const ofClusters = pool.clusters
       .filter(({ cluster }) => cluster !== "web")
-      .flatMap(({ cluster, others, listedOn, withheld, unready }) => {
+      .flatMap(({ cluster, others, listedOn, withheld, unready, holds }) => {
+        const isExcused = mayBeHeld && holds !== undefined;
         const names = world.members.filter((one) => one !== member).map((one) => bridgeName(one, cluster));
         return [
           ...differs("bridges see each other", `${who} sees in ${cluster}`, others, names),
@@ -75,7 +78,9 @@ function viewsOfBridges(world: HealingPool): Problem[] {
             world.in(cluster).length,
           ),
           ...differs("bridges are listed", `${who} withholds in ${cluster}`, withheld, 0),
-          ...differs("bridges are ready", `${who} is unready in ${cluster}`, unready, undefined),
+          ...(isExcused
+            ? []
+            : differs("bridges are ready", `${who} is unready in ${cluster}`, unready, undefined)),
         ];
       });
     return [...ofClusters, ...differs("members are right", `${who} exports`, groups[0].members, exported)];

@@ -20,6 +20,8 @@ type Fault = (scene: Scene) => unknown;
 
 /** How long a fault waits for the question that it is tied to. */
 const QUESTIONS_MS = 1000;
+/** A connection does not skip smaller messages than this, whatever the configuration says. */
+const LOW_LIMIT_BYTES = 128 * 1024;
 
 const socketOf = ({ node, member }: Pick<Scene, "node" | "member">): Socket | undefined =>
   node.beam.connections.get(bridgeName(member, node.cluster))?.socket;
@@ -82,7 +84,6 @@ function duringReconnect(fault: Fault): Fault {
 /** A busy bridge loses its connection while it reads a list, and the next list is shorter. */
 const resetDuringList: Fault = async ({ world, member }) => {
   const node = random.pick(world.in("billing"));
-  const { turnMs } = levers;
   const listSent = new Promise<void>((resolve) => {
     const listener = (kind: string) => kind === "list" && node.onQuestion.delete(listener) && resolve();
     node.onQuestion.add(listener);
@@ -90,29 +91,40 @@ const resetDuringList: Fault = async ({ world, member }) => {
   socketOf({ node, member })?.cut();
   await Promise.race([listSent, sleep(QUESTIONS_MS)]);
 
-  const slowTurn = () => 30;
-  levers.turnMs = slowTurn;
-  await sleep(500 * random.next());
+  levers.slowTurnsUntil = now + 2000;
+  await sleep(300 * random.next());
   socketOf({ node, member })?.cut();
   node.endSessions();
   node.removeMember();
   await sleep(2000);
-  if (turnMs.name !== slowTurn.name) levers.turnMs = turnMs;
 };
 
-/** The primary's server stops or starts, and a caller's node applies the bridges' changes one at a time. */
-const slowFailover: Fault = ({ world }) => {
+/** The primary's server stops or starts, and one bridge's changes reach a caller bit by bit. */
+const slowFailover: Fault = ({ world, member }) => {
   const [primary, standby] = world.in("billing");
   if (standby === undefined) return undefined;
   return inTurn(primary, async () => {
-    const list = random.pick(world.in("shop")).otp.scopes.isthmus;
-    if (list !== undefined) list.paceMs = random.pick([100, 700]);
+    const line = socketOf({ node: random.pick(world.in("shop")), member })?.other ?? {};
+    // No pause is long enough for an eviction.
+    Object.assign(line, { slowMs: random.int(400, 700), pieceBytes: random.int(50, 200) });
     if (primary.serves) primary.beam.names.get(ORDERS).exit();
     else primary.serve();
-    await sleep(random.int(1000, 8000));
-    if (list !== undefined) list.paceMs = 0;
+    await sleep(random.int(4000, 12_000));
+    Object.assign(line, { slowMs: 0, pieceBytes: Infinity });
   });
 };
+
+/** A list exceeds the bridge's limit when it connects, and a reload then raises the limit. */
+const dropList: Fault = ({ world, member, ms }) =>
+  inTurn(member, async () => {
+    const node = random.pick(world.in("billing"));
+    if (node.sessions === undefined) return;
+    node.otp.scopes.pg.join(Buffer.alloc(LOW_LIMIT_BYTES), node.sessions.pid);
+    await world.reload(member, { maxMessageBytes: LOW_LIMIT_BYTES });
+    socketOf({ node, member })?.cut();
+    await sleep(500 + ms);
+    await world.reload(member, { maxMessageBytes: undefined });
+  });
 
 function restartBridge(stop: Fault): Fault {
   return (scene) =>
@@ -171,13 +183,7 @@ const FAULTS: Record<string, Fault> = {
       const key = random.pick(["shop", "billing", "maxMembers"]);
       return world.reload(member, { [key]: member.settings[key] + random.int(0, 1) });
     }),
-  "the bridge drops large lists until a reload": ({ world, member, ms }) =>
-    inTurn(member, async () => {
-      await world.reload(member, { maxMessageBytes: 5000 });
-      socketOf({ node: random.pick(world.in("billing")), member })?.cut();
-      await sleep(500 + ms);
-      await world.reload(member, { maxMessageBytes: undefined });
-    }),
+  "the bridge drops large lists until a reload": dropList,
   "the node restarts": ({ node, ms }) =>
     inTurn(node, async () => {
       node.beam.halt();

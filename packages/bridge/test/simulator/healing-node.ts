@@ -32,7 +32,7 @@ export class HealingNode {
   sessions: BeamProcess | undefined;
   /** Called with each function that the node runs for a bridge or client, and each list that it sends. */
   readonly onQuestion = new Set<(kind: "function" | "list") => void>();
-  /** For each connection, how often each scope process behind it has been sent the large list. */
+  /** For each connection, how often each scope process behind it has asked for the large list. */
   readonly largeLists = new WeakMap<object, Map<number, number>>();
   readonly #host: NodeHost;
 
@@ -85,9 +85,8 @@ export class HealingNode {
   startScope(name: string): void {
     const scope = new Scope(this.beam, name);
     this.otp.scopes[name] = scope;
-    scope.onList = (to) => {
-      const connection = this.beam.connections.get(to.node.text);
-      if (name === "pg" && this.sessions !== undefined && connection?.socket !== undefined) {
+    scope.onList = (to, connection) => {
+      if (name === "pg" && this.sessions !== undefined && connection !== undefined) {
         const counts = this.largeLists.get(connection) ?? new Map();
         this.largeLists.set(connection, counts.set(to.id, (counts.get(to.id) ?? 0) + 1));
       }

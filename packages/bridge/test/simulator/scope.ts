@@ -16,12 +16,10 @@ interface Membership {
 export class Scope {
   /** How long each signal waits in the mailbox. */
   lagMs = 0;
-  /** How long the scope takes for each signal. */
-  paceMs = 0;
   /** If set, the next change reaches no peer. This stands for the races that nobody has found yet. */
   losesChange = false;
-  /** Called when the scope has sent its whole list to a peer. */
-  onList: ((to: Pid) => void) | undefined;
+  /** Called when the scope has sent its whole list, with the connection on which the peer asked for it. */
+  onList: ((to: Pid, askedOn: object | undefined) => void) | undefined;
   readonly #process: BeamProcess;
   #local: Membership[] = [];
   readonly #peers = new Map<string, { pid: Pid; members: Membership[] }>();
@@ -30,11 +28,12 @@ export class Scope {
 
   constructor(node: Beam, name: string) {
     this.#process = node.spawn(name);
-    this.#process.behaviour = { message: (message) => this.#post(() => this.#receive(message as Tuple)) };
-  }
-
-  get isIdle(): boolean {
-    return this.#mailbox.length === 0 || !this.#process.isAlive;
+    this.#process.behaviour = {
+      message: (message) => {
+        const connections = new Map(node.connections);
+        this.#post(() => this.#receive(message as Tuple, connections));
+      },
+    };
   }
 
   /** The members on other nodes. */
@@ -79,10 +78,9 @@ export class Scope {
   }
 
   #work(): void {
-    while (!this.isIdle) {
+    while (this.#mailbox.length > 0 && this.#process.isAlive) {
       const waitMs = Math.max(this.#mailbox[0].dueAt, this.#busyUntil) - now;
       if (waitMs > 0) return void after(waitMs + 0.001, () => this.#work());
-      this.#busyUntil = now + this.paceMs;
       try {
         this.#mailbox[0].handle();
       } finally {
@@ -99,7 +97,8 @@ export class Scope {
     this.losesChange = false;
   }
 
-  #receive(message: Tuple): void {
+  /** @param connections the node's connections when the message arrived */
+  #receive(message: Tuple, connections: ReadonlyMap<string, object>): void {
     if (message.elements[0] === atom("system")) {
       const tag = message.elements[1].elements[1];
       this.#process.send(tag.tail, tuple(tag, atom("ok")));
@@ -116,6 +115,7 @@ export class Scope {
     const listed = (group: Term, pids: Pid | Pid[]) => [pids].flat().map((one) => ({ group, pid: one }));
     if (kind.text === "discover") {
       this.#sendList(pid);
+      this.onList?.(pid, connections.get(pid.node.text));
       if (!isKnown) this.#process.send(pid, tuple(atom("discover"), this.#process.pid));
     } else if (peer === undefined) return;
     else if (kind.text === "sync") peer.members = first.flatMap(({ elements }) => listed(...elements));
@@ -136,7 +136,6 @@ export class Scope {
     for (const { group, pid } of this.#local) groups.set(group, [...(groups.get(group) ?? []), pid]);
     const all = Array.from(groups, ([group, pids]) => tuple(group, pids));
     this.#process.send(to, tuple(atom("$gen_cast"), tuple(atom("sync"), this.#process.pid, all)));
-    this.onList?.(to);
   }
 }
 
