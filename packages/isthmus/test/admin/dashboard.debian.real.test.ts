@@ -4,7 +4,7 @@ import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { DOWN, evaluate, parseScrape, type Recording, repeated } from "../../../../test/support/alerts.ts";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
-import { absent, NO_RECORDS, type Scene, startScene } from "../status/scene.ts";
+import { absent, dialing, NO_RECORDS, type Scene, startScene, WRONG_COOKIE } from "../status/scene.ts";
 
 const { panels } = JSON.parse(
   readFileSync(new URL("../../monitoring/grafana.json", import.meta.url), "utf8"),
@@ -15,8 +15,10 @@ const COUPON = new Map([[atom("__struct__"), atom("Elixir.Shop.Coupon")]]);
 const SHARE = "Successful calls";
 const UNSERVED = "Routes that no bridge serves";
 
-function shown(title: string, pool: readonly Recording[]): number[] {
-  const { expr } = panels.find((one) => one.title === title).targets[0];
+/** @param legend a part of the query's legend, if that is not the panel's first query */
+function shown(title: string, pool: readonly Recording[], legend = ""): number[] {
+  const { targets } = panels.find((one) => one.title === title);
+  const { expr } = targets.find(({ legendFormat }) => legendFormat.includes(legend));
   const query = expr.replaceAll("$instance", ".*").replaceAll("$__rate_interval", "4m");
   return evaluate(pool, query, [pool[0]!.length - 1]).map(({ value }) => Number(value.toFixed(3)));
 }
@@ -101,6 +103,16 @@ describe("the share of successes", { timeout: 60_000 }, () => {
     const pool = [[...Array(minutesBefore).fill(before), ...Array(6).fill(await scrape(scene))]];
     expect([shown(SHARE, pool), shown(UNSERVED, pool)]).toEqual([share, unserved]);
   });
+});
+
+it("a node that is locked out is a problem, unless a bridge reaches it", { timeout: 60_000 }, async () => {
+  await using refused = await startScene({ routes: routesOf(1) });
+  await using reaching = await startScene({ routes: routesOf(1) });
+  refused.edit = dialing("shop", { "shop2@shop": WRONG_COOKIE });
+  await reaching.clusters.start("shop2@shop");
+  const [one, other] = [[await scrape(refused)], [await scrape(reaching)]];
+  expect(shown("Pool problems", [one, one], "locked out")).toEqual([1]);
+  expect(shown("Pool problems", [one, other], "locked out")).toEqual([]);
 });
 
 it("a bridge that is down is not ready, and a replaced one has gone", { timeout: 60_000 }, async () => {
