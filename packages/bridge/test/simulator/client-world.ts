@@ -1,6 +1,6 @@
-// One history of a client that is connected directly to a node. It subscribes while the node is still starting
-// its PubSub, and faults follow. The subscription must last, and get each event once within 15 seconds after the
-// last fault and reconnect.
+// One history of a client that is connected directly to a node. It subscribes while the node is still
+// starting its PubSub, and faults follow. The subscription must last, and get each event once within 15
+// seconds after the last fault and reconnect.
 import { connect } from "@isthmus/client";
 import type { Term } from "@isthmus/etf";
 import { silentLogger } from "@isthmus/wire";

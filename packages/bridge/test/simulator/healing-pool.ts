@@ -11,7 +11,8 @@ const THEMES = ["reconnects", "reconnects", "reconnects", "large lists", "large 
 
 export function anyTopology() {
   const theme = random.chance(0.5) ? random.pick(THEMES) : undefined;
-  // The status names the bridges of a whole cluster, so only a single node shows what a bridge has overlooked.
+  // The status names the bridges of a whole cluster, so only a single node shows what a bridge has
+  // overlooked.
   const nodes = theme === "reconnects" ? [1] : [1, 2];
   return {
     theme,

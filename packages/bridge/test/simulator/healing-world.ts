@@ -1,6 +1,6 @@
-// One history of a pool that gets bursts of short, overlapping faults (`healing-faults.ts`). Within 15 seconds
-// after the last fault, reconnect and deliberate pause, the lists of bridges, members and subscriptions must be
-// right again (`healing-checks.ts`).
+// One history of a pool that gets bursts of short, overlapping faults (`healing-faults.ts`). Within 15
+// seconds after the last fault, reconnect and deliberate pause, the lists of bridges, members and
+// subscriptions must be right again (`healing-checks.ts`).
 import { startBridge } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import type { Term } from "@isthmus/etf";

@@ -39,7 +39,9 @@ export class ListRequests {
     return request !== undefined && request.limitsRevision !== limitsRevision;
   }
 
-  /** Asks a known scope process. The caller must {@link ListRequests.end} the request if that process exits. */
+  /**
+   * Asks a known scope process. The caller must {@link ListRequests.end} the request if that process exits.
+   */
   ask(connection: Connection, peer: Pid, version: number): void {
     this.#remember(connection, undefined);
     this.#process.send(peer, discover(this.#process.pid, version));
@@ -54,7 +56,8 @@ export class ListRequests {
     const address = { name: this.#scope, node };
     const isFirst = !this.#searched.has(connection) || this.has(connection);
     this.#searched.add(connection);
-    // Only a BEAM is sure to answer the monitor, and a bridge would take it for the monitor of an exported name.
+    // Only a BEAM is sure to answer the monitor, and a bridge would take it for the monitor of an exported
+    // name.
     if (isFirst && isBeam && !peerIsBridge)
       this.#remember(connection, this.#process.monitor(address, { onDown: () => this.#open.delete(node) }));
     this.#process.send(address, discover(this.#process.pid, 0));
