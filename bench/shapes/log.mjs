@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { startNode } from "@isthmus/core";
 import { TermBody } from "@isthmus/core/channel";
 import { epmdResolver } from "@isthmus/epmd-client";
-import { atom, ImproperList, Reference, tuple } from "@isthmus/etf";
+import { atom, encode, ImproperList, Reference, tuple } from "@isthmus/etf";
 import { bridge, cluster, folder, HOST, need, options, start } from "../measure.mjs";
 import { table } from "../table.mjs";
 import { nested, times } from "./terms.mjs";
@@ -17,6 +17,8 @@ const TAG = atom("a_listed_atom_with_a_long_name");
 const FAILING = ["refuse", "look_up", "toss"];
 /** The bridge reports five failures of a route each second. */
 const REPORT_MS = 200;
+/** It reports large failures of a node whole only up to this rate, and up to this size. */
+const LARGE = { bytesPerMs: 512, maxBytes: 1024 * 1024 };
 /** Depths and numbers of elements, on both sides of what the bridge reports whole. */
 const SIZES = [
   [1, 15_000],
@@ -125,15 +127,22 @@ async function startCaller(to, keys) {
   };
 }
 
+/** How long to wait so that the next large failure is reported whole too. */
+function pauseAfter(name, term) {
+  const bytes = encode(term).length * (name === "look_up" ? 2 : 1);
+  return bytes > LARGE.maxBytes ? 0 : bytes / LARGE.bytesPerMs;
+}
+
 /** @returns the bytes for each shape, and then for each malformed request */
 async function measure(command, kind) {
   const { sizes, keys } = CALLERS[kind];
   const node = await startLogging(command, `${command}_${kind}`);
   const caller = await startCaller(`${command}_${kind}`, keys);
-  const loggedBy = async (request) => {
+  const loggedBy = async (request, pauseMs = 0) => {
     const before = node.printedBytes();
     await request();
-    await Promise.all([node.ask(""), caller.call("mark"), sleep(REPORT_MS / FAILING.length)]);
+    const pause = sleep(Math.max(pauseMs, REPORT_MS / FAILING.length));
+    await Promise.all([node.ask(""), caller.call("mark"), pause]);
     return node.printedBytes() - before;
   };
 
@@ -141,8 +150,11 @@ async function measure(command, kind) {
   for (const build of Object.values(SHAPES)) {
     const logged = [];
     for (const size of sizes)
-      for (const name of FAILING)
-        logged.push(await loggedBy(() => caller.call(name, build(...size)).catch(() => undefined)));
+      for (const name of FAILING) {
+        const term = build(...size);
+        const call = () => caller.call(name, term).catch(() => undefined);
+        logged.push(await loggedBy(call, kind === "trusted" ? pauseAfter(name, term) : 0));
+      }
     column.push(Math.max(...logged));
   }
 

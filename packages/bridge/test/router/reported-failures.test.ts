@@ -1,6 +1,7 @@
 // Which failures go back to the function's node. failure-report.test.ts covers what a report contains.
 import { raise } from "@isthmus/core";
 import { atom, equals, parseTerm, type Term, tuple } from "@isthmus/etf";
+import { connectionClock } from "@isthmus/wire/internal";
 import { expect, it, vi } from "vitest";
 import { stateOf } from "../../src/router/state-of.ts";
 import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
@@ -85,6 +86,22 @@ it.each(SIZES)(
     expect(codesOfFailures(two)).toEqual([expected === BRIEF ? "too_large" : "logged"]);
   },
 );
+
+it("a node that has had many large reports gets brief ones, and still gets a small failure whole", async () => {
+  const megabyte = badMatchOf(1_000_000);
+  let reason: Term = megabyte;
+  await using two = await start(() => raise("error", reason));
+  // The allowance grows with time, which therefore stands still.
+  using _now = vi.spyOn(connectionClock, "now").mockReturnValue(connectionClock.now());
+  for (let left = 10; left > 0; left--) await failure(two.call());
+  reason = BAD_MATCH;
+  await failure(two.call());
+
+  const expected = [...Array<Term>(8).fill(megabyte), BRIEF, BRIEF, BAD_MATCH];
+  await expect.poll(() => two.reported.length).toBe(expected.length);
+  expect(two.reported.map((one, i) => equals(one, expected[i]!))).toEqual(expected.map(() => true));
+  expect(codesOfFailures(two).sort()).toEqual(["logged", "too_large"]);
+});
 
 it.each(SIZES)(
   "%s is reported after its caller has stopped waiting",

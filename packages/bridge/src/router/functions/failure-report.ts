@@ -71,14 +71,18 @@ export function reportFailure({ calling, connection, signal, call }: FailedCall,
   const { from, to, policy, traffic } = calling;
   const isTrusted = policy.untrusted === undefined && to.direction(from).policy.untrusted === undefined;
   const limits = REPORT_LIMITS[isTrusted ? "trusted" : "untrusted"];
+  const { reports } = from.audit;
+  const isLarge = mayFit(signal, limits) && !mayFit(signal, REPORT_LIMITS.untrusted);
   let isTooLarge = !mayFit(signal, limits);
   const report = (): void => {
-    const { args, isWhole } = reportOf(signal, reduced, call?.mfa, limits);
+    const isNodeBusy = isLarge && !reports.admitLarge(connection, signal.bodyEnd - signal.bodyStart);
+    const current = isNodeBusy ? REPORT_LIMITS.untrusted : limits;
+    const { args, isWhole } = reportOf(signal, reduced, call?.mfa, current);
     isTooLarge = !isWhole;
     sendReport(connection, user, args);
   };
 
-  from.audit.reports.limit(call?.traffic ?? traffic.rpc, report, reduced.isListed);
+  reports.limit(call?.traffic ?? traffic.rpc, report, reduced.isListed);
   return isTooLarge;
 }
 
