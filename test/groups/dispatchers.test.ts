@@ -158,6 +158,15 @@ it("protects a node from the standard boundary's default, and from a dispatcher 
   await hasSeen(bare, "[a,c]");
 });
 
+it("goes on although a listed dispatcher is too long for an atom", async () => {
+  const [shop, bare] = await Promise.all([node("shop"), node("billing")]);
+  await Promise.all([shop, bare].map(startPubSub));
+  const bridge = await startBridges(1, { groups: groups([DEFAULT, "Long".repeat(70)]) });
+  await isExported(bridge, shop, 1);
+  await broadcast(shop, DEFAULT, "a");
+  await hasSeen(bare, "[a]");
+});
+
 it("holds up nothing else while a node does not answer, and then delivers as it would without asking", async () => {
   const [shop, quick, stuck] = await Promise.all([node("shop"), node("billing"), node("billing")]);
   for (const beam of [quick, stuck]) await deploy(beam, OWN);
