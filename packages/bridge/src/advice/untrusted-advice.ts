@@ -1,7 +1,7 @@
 // The advice for signals of an untrusted cluster. That cluster chooses what is denied, and so what we advise.
 // We therefore offer no route, pid rule or cast to paste, and repeat the warnings of SECURITY.md.
 
-import { CHANNEL_SERVER } from "../plan/pub-subs.ts";
+import { CHANNEL_SERVER, DEFAULT_DISPATCHER } from "../plan/pub-subs.ts";
 
 /** The atoms that are sometimes needed, each with what the sender can then do. */
 const RISKS_OF_ATOMS: ReadonlyMap<string, string> = new Map([
@@ -31,6 +31,10 @@ export function risksOfListing(
   if (dispatcher === CHANNEL_SERVER)
     risks.push(
       `With Phoenix.Channel.Server, ${cluster} can crash your PubSub with a payload that JSON cannot encode, which can stop the application.`,
+    );
+  else if (dispatcher !== undefined && dispatcher !== DEFAULT_DISPATCHER)
+    risks.push(
+      `List only a dispatcher that you wrote for ${cluster}, because your nodes run it, and its crashes can stop the application.`,
     );
   return risks;
 }
