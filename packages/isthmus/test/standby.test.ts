@@ -1,5 +1,5 @@
 import { IsthmusError } from "@isthmus/wire";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import type { Lease } from "../src/lease/lease.ts";
 import { startStandby } from "../src/run/standby.ts";
@@ -163,5 +163,32 @@ describe("a standby", () => {
     await runs.standby.stop();
     expect(runs.lines).toEqual([]);
     expect(runs.standby.state).toBe("stopped");
+  });
+});
+
+describe("a standby's backoff", () => {
+  const start = () => Promise.reject(new Error("The port is taken."));
+
+  it.each([
+    [{ maxMs: 60_000 }, 1000],
+    [{ firstMs: 4000 }, 4000],
+    [null, 1000],
+  ])("is completed if it is %j", async (backoff, firstMs) => {
+    const lease = new TestLease();
+    const clock = new FakeClock();
+    const after = vi.spyOn(clock, "after");
+    const standby = startStandby({ lease, clock, start, backoff });
+    lease.waiting?.();
+    await turn();
+    await standby.stop();
+
+    const [delay] = after.mock.lastCall;
+    expect(delay).toBeGreaterThanOrEqual(firstMs / 2);
+    expect(delay).toBeLessThanOrEqual(firstMs);
+  });
+
+  it("is refused if it has no number", () => {
+    const backoff = { firstMs: Number.NaN, maxMs: 60_000 };
+    expect(() => startStandby({ lease: new TestLease(), start, backoff })).toThrow("backoff.firstMs");
   });
 });

@@ -9,7 +9,7 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
-import { guardedLogger } from "@isthmus/wire/internal";
+import { BACKOFF_SHAPE, guardedLogger, requireShape } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import type { Lease } from "../lease/lease.ts";
 
@@ -64,9 +64,12 @@ export interface StandbyStatus {
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
+const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 1_000, maxMs: 30_000 };
+
 /**
  * Runs a service in at most one of several processes: starts it when the lease is acquired, stops it when the
  * lease is lost, and then waits for the lease again.
+ * @throws IsthmusError `OPTION_INVALID`
  */
 export function startStandby<T extends Active>(options: StandbyOptions<T>): Standby<T> {
   return new Standby(options);
@@ -77,6 +80,7 @@ export class Standby<T extends Active> {
   readonly #options: StandbyOptions<T>;
   readonly #logger: Logger;
   readonly #clock: Clock;
+  readonly #backoff: BackoffOptions;
   readonly #stopped = new AbortController();
   readonly #running: Promise<void>;
   #state: StandbyState = "standby";
@@ -91,6 +95,8 @@ export class Standby<T extends Active> {
     this.#options = options;
     this.#logger = guardedLogger(options.logger ?? silentLogger);
     this.#clock = options.clock ?? systemClock;
+    const { backoff } = requireShape({ backoff: options.backoff }, { keys: { backoff: BACKOFF_SHAPE } });
+    this.#backoff = { ...DEFAULT_BACKOFF, ...backoff };
     // Keep the process alive. While a standby waits, it may have no open handle, and Node.js would exit.
     const keepAlive = setInterval(() => undefined, 2 ** 30);
     this.#running = this.#run().finally(() => clearInterval(keepAlive));
@@ -125,14 +131,13 @@ export class Standby<T extends Active> {
   }
 
   async #run(): Promise<void> {
-    const { backoff = { firstMs: 1_000, maxMs: 30_000 } } = this.#options;
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       this.#state = "standby";
       this.#logger.info({}, "waiting for lease");
       const failed = await this.#takeTurn();
       if (failed && !signal.aborted)
-        await pause(this.#clock, backoffDelay(this.#failures++, backoff, Math.random()), signal);
+        await pause(this.#clock, backoffDelay(this.#failures++, this.#backoff, Math.random()), signal);
     }
     this.#state = "stopped";
   }
