@@ -222,7 +222,7 @@ async function useTools(folder, packages) {
   };
 
   for (const [index, version] of compilers.entries()) {
-    const entries = index === 0 ? packages.map(({ name }) => name) : importable(packages);
+    const entries = importable(packages).filter((entry) => index > 0 || !entry.endsWith("/internal"));
     const imports = entries.map((entry, at) => `import * as e${at} from "${entry}";\nvoid e${at};\n`);
     writeFileSync(join(app, "program.ts"), imports.join(""));
     const typescript = tool(index === 0 ? "typescript" : `typescript-${version}`, "bin", "tsc");
@@ -259,6 +259,7 @@ module.exports = async () => {
   writeFileSync(join(app, "call.cjs"), call);
   const test = `const call = require("./call.cjs");
 require("isthmus/client");
+require("isthmus/bridge");
 test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
   writeFileSync(join(app, "program.test.js"), test);
   // These timers are already fake when the packages are loaded, as with `fakeTimers.enableGlobally`.
