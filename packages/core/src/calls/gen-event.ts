@@ -127,9 +127,8 @@ function failure(
 ): unknown {
   if (!isIsthmusError(error)) return error;
   if (error.code === "RECEIVE_TIMEOUT") {
-    return coreError("CALL_TIMEOUT", `${what} was not answered within ${timeoutMs} ms. ${advice}`, {
-      context: { timeoutMs },
-    });
+    const text = `${what} was not answered within ${timeoutMs} ms. ${advice} The request may have run, or may still run.`;
+    return coreError("CALL_TIMEOUT", text, { context: { timeoutMs } });
   }
   if (error.code === "PROCESS_DEAD" && caller.exitReason === SHUTDOWN) {
     return coreError(

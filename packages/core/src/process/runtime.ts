@@ -264,10 +264,8 @@ export class Runtime implements ProcessHost {
 
   /** Notifies local processes that `node` has disconnected. */
   connectionLost(node: Atom, reason: IsthmusError): void {
-    const error = coreError("NO_CONNECTION", `The connection to ${node.text} was lost: ${reason.message}`, {
-      cause: reason,
-      context: { node: node.text },
-    });
+    const text = `The connection to ${node.text} was lost, so a request in flight may have run. ${reason.message}`;
+    const error = coreError("NO_CONNECTION", text, { cause: reason, context: { node: node.text } });
     for (const notify of this.#dropNode(node, error)) {
       // A running handler may have closed the connection. In that case, defer the notification, so that other
       // handlers are not called in the middle of the running handler.
