@@ -25,7 +25,7 @@ export function dialedNats(nats: NatsOptions | undefined, connect: readonly stri
 /** Copies the login in `listed` to the URLs in `connect`, unless another server would then get it. */
 function withLoginOf(listed: readonly string[], connect: readonly string[]): readonly string[] {
   // Invalid URLs are reported elsewhere.
-  if (![...listed, ...connect].every((url) => URL.canParse(url))) return connect;
+  if (![...listed, ...connect].every(isReadable)) return connect;
 
   const servers = listed.map((url) => new URL(url));
   const dialed = connect.map((url) => new URL(url));
@@ -34,6 +34,16 @@ function withLoginOf(listed: readonly string[], connect: readonly string[]): rea
   const mayGetLogin = (url: URL): boolean => url.username === "" && known.includes(addressOf(url));
   if (login === undefined || !dialed.every(mayGetLogin)) return connect;
   return dialed.map(({ protocol, host }) => `${protocol}//${login.username}:${login.password}@${host}`);
+}
+
+function isReadable(url: string): boolean {
+  try {
+    const { username, password } = new URL(url);
+    decodeURIComponent(username + password);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function addressOf({ hostname, port }: URL): string {

@@ -214,6 +214,12 @@ describe("the dialing site of a NATS trunk", () => {
     );
   }
 
+  it("is not blamed for an invalid login under servers", async () => {
+    const refusal = await refusalOf(parse(trunk("connect: nats://n", 'nats: { servers: "nats://a:5%@n" }')));
+    expect(refusal).toContain("trunk.nats.servers is not valid");
+    expect(refusal).not.toContain("connect is not valid");
+  });
+
   it("requires TLS if a URL under servers does", async () => {
     const text = await received(
       "nats://127.0.0.1:PORT",
