@@ -1,6 +1,6 @@
-// Warns about a default for a secret that lets its holder in. The default is in the repository, and a variable
-// that is missing in production would make it the real secret. A default for a password that we present to
-// another service lets nobody in here, so it gets no warning.
+// Warns about a default for a secret that lets its holder in. The default is in the repository, and a
+// variable that is missing in production would make it the real secret. A default for a password that we
+// present to another service lets nobody in here, so it gets no warning.
 import type { OptionPath } from "@isthmus/wire";
 import { isMadeOfDefaults } from "./variables.ts";
 
