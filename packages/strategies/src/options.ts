@@ -80,7 +80,7 @@ export function readOptions<S extends OptionSchemas>(
       const message = `The option ${snakeCase(name)} of ${strategy} is missing. Set it to ${expectedBy(schema)}.`;
       throw optionInvalid(strategy, name, message);
     } else {
-      const shown = schema.secret ? "" : `, not ${show(given[key])}`;
+      const shown = schema.secret ? "" : `, not ${show(given[key], specs)}`;
       throw optionInvalid(
         strategy,
         key,
@@ -98,8 +98,14 @@ function unknownOption(strategy: string, key: string, specs: OptionSchemas): Err
   return optionInvalid(strategy, key, `${key} is not an option of ${strategy}. ${todo}`);
 }
 
-function show(value: unknown): string {
-  const text = JSON.stringify(value) ?? String(value);
+/** A map can contain other options, as an entry of Consul's `list_using` does, so we hide the secret ones. */
+function show(value: unknown, specs: OptionSchemas): string {
+  const names = optionNames(specs);
+  const isSecret = (name: string | undefined): boolean =>
+    name !== undefined && schemaOf(specs[name]!).secret === true;
+  const text =
+    JSON.stringify(value, (key, inner: unknown) => (isSecret(names.get(key)) ? "***" : inner)) ??
+    String(value);
   return text.length > 60 ? `${text.slice(0, 60)}...` : text;
 }
 

@@ -459,3 +459,13 @@ strategyCompliance("consul", {
     };
   },
 });
+
+it.each([
+  { list_using: [{ health: { access_token: "hidden" }, agent: {} }] },
+  { list_using: [{ multisite: { endpoints: [{ health: { accessToken: "hidden" }, agent: {} }] } }] },
+  { service: { name: "shop", access_token: "hidden" } },
+])("keeps a token out of the error about the map around it (%#)", (options) => {
+  const create = () => consul.from({ service: "shop", ...options });
+  expect(create).toThrow(/, not .*oken":"\*\*\*"/);
+  expect(create).not.toThrow("hidden");
+});
