@@ -179,6 +179,19 @@ it("a restriction counts although a proxy does not list it", async () => {
   await expect(peer.connect(server.name)).rejects.toMatchObject({ code: "HANDSHAKE_NOT_ALLOWED" });
 });
 
+it("a proxy may throw for the options that it lacks, but not for one that it has", async () => {
+  const own = { name: "a@127.0.0.1", cookie: "c", epmd: false, listen: false };
+  const get = (_, key) => {
+    if (key in own) return own[key];
+    throw new Error(`${key} is not set`);
+  };
+  await using running = await startNode(new Proxy(own, { get }));
+  expect(String(running.name)).toBe(own.name);
+
+  const has = (_, key) => key in own || key === "allow";
+  await expect(startNode(new Proxy(own, { get, has }))).rejects.toThrow("allow is not set");
+});
+
 it.each([null, false])("%s does not remove the check of a server's site", (site) => {
   expect(() => webSocket({ url: "wss://127.0.0.1/trunk", tls: { site } })).toThrow("tls.site is empty");
 });
