@@ -1,4 +1,5 @@
-// A rollout while a real calling node is paused with SIGSTOP. The simulator's `stall-world.ts` varies the timing.
+// A rollout while a real calling node is paused with SIGSTOP. The simulator's `stall-world.ts` varies the
+// timing.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bridge } from "@isthmus/bridge";
 import { afterEach, beforeEach, expect, it } from "vitest";

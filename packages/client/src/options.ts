@@ -58,7 +58,10 @@ export function checkChoice(name: string, value: unknown, choices: readonly stri
   );
 }
 
-/** Checks the topic, the buffer limit and the signal of a subscription. @throws IsthmusError `OPTION_INVALID` */
+/**
+ * Checks the topic, the buffer limit and the signal of a subscription.
+ * @throws IsthmusError `OPTION_INVALID`
+ */
 export function checkSubscription(
   topic: unknown,
   {

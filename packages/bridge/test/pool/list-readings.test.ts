@@ -2,7 +2,10 @@ import { expect, it } from "vitest";
 import { ListReadings } from "../../src/pool/list-readings.ts";
 import { NOTICE_MS, ROUND_MS } from "../../src/pool/listed-node.ts";
 
-/** Asks in each round in which no question is open. @returns whether the list is steady at each next question */
+/**
+ * Asks in each round in which no question is open.
+ * @returns whether the list is steady at each next question
+ */
 function steadiness(trips: readonly number[]): boolean[] {
   const readings = new ListReadings(NOTICE_MS);
   let now = 0;

@@ -21,8 +21,8 @@ const LOSS_MS = 3000;
 
 export class StallWorld extends PoolWorld {
   protected override async disturb(): Promise<void> {
-    // A node that resumes sends the calls of several seconds at once. A real bridge has room for them, but the
-    // small lanes of some histories hold only a few.
+    // A node that resumes sends the calls of several seconds at once. A real bridge has room for them, but
+    // the small lanes of some histories hold only a few.
     THRESHOLDS.laneBytes = MAX_BACKLOG_BYTES;
     await runFor(READ_MS);
     const event = random.pick(["caller", "caller", "bridge", "bridge", "crash"]);
