@@ -1,6 +1,6 @@
 // What becomes of failures and funs under the strict boundary.
 import { atom, decode, ExportFun, inspectTerm, type Term, tuple } from "@isthmus/etf";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";
 import { buildFailure, judgeAnswer, replaceFuns } from "../../src/policy/answers.ts";
 import { MAX_SEARCHED_DEPTH } from "../../src/policy/canonical-term.ts";
@@ -144,6 +144,17 @@ describe("a fun in an answer", () => {
     expect(reply(`#{${numbered(1)} => 1, export => 2, removed => 3, ${numbered(2)} => 4}`)).toBe(
       shown(`{ref, #{${numbered(1)} => 1, ${numbered(3)} => 2, removed => 3, ${numbered(2)} => 4}}`),
     );
+  });
+
+  it("is replaced in a key without a search through the large binaries for each other key", () => {
+    const fields = Array.from({ length: 200 }, (_, i) => `<<"${i}">> => ${i}`);
+    const text = `{ref, #{export => 1, ${fields.join(", ")}, file => document, ${numbered(1)} => 2}}`;
+    const body = copied(termOf(text, { document: Buffer.alloc(32 * 1024) }));
+    const searches = vi.spyOn(body.out, "indexOf");
+
+    replaceFuns({ body, allowsFuns: () => false } as never);
+    expect(searches.mock.calls.length).toBeLessThan(20);
+    expect(Buffer.from(body.out.take()).includes("#Function<removed 2>")).toBe(true);
   });
 
   it("gets the answer denied inside an untrusted cluster's key, or beside too many levels", () => {
