@@ -24,6 +24,7 @@ export class Dispatchers {
   readonly #watcher: NodeWatcher;
   readonly #clock: Clock;
   readonly #known = new Map<string, "present" | "missing" | "unknown">();
+  #lastList: readonly string[] | undefined;
 
   constructor(watcher: NodeWatcher, clock: Clock) {
     this.#watcher = watcher;
@@ -34,9 +35,12 @@ export class Dispatchers {
     return this.#known.get(module) === "missing";
   }
 
-  /** Asks for a module, unless the node has been asked before. */
-  askOnce(module: string): void {
-    if (!this.#known.has(module)) this.ask(module);
+  /** Asks for each module that the node has not been asked for. Every broadcast calls this. */
+  askOnce(modules: readonly string[]): void {
+    if (modules === this.#lastList) return;
+
+    this.#lastList = modules;
+    for (const module of modules) if (!this.#known.has(module)) this.ask(module);
   }
 
   ask(module: string): void {

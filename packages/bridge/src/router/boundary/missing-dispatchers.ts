@@ -20,18 +20,18 @@ const DEFAULT = atom(DEFAULT_DISPATCHER);
 const term = new CanonicalTerm();
 
 /** Call this when a worker of a PubSub has appeared on a node. */
-export function askForDispatchers({ broadcasts, to }: Direction, node: Atom): void {
-  for (const module of broadcasts.watchedDispatchers) to.health.dispatchers(node)?.ask(module);
+export function askForDispatchers({ broadcasts, policy, to }: Direction, node: Atom): void {
+  for (const module of broadcasts.watchedDispatchers(policy)) to.health.dispatchers(node)?.ask(module);
 }
 
 /** Makes the copy of a broadcast wait while its node is being asked for the dispatcher that it names. */
 export function waitForDispatcher({ direction, receiverNode, body }: Delivery): Wait | undefined {
-  const { watchedDispatchers } = direction.broadcasts;
-  const dispatchers = watchedDispatchers.length > 0 && direction.to.health.dispatchers(receiverNode);
+  const watched = direction.broadcasts.watchedDispatchers(direction.policy);
+  const dispatchers = watched.length > 0 && direction.to.health.dispatchers(receiverNode);
   if (!dispatchers) return undefined;
 
   // A reload can list another dispatcher, and a broadcast to a worker's name can come before its PubSub.
-  for (const module of watchedDispatchers) dispatchers.askOnce(module);
+  dispatchers.askOnce(watched);
   if (dispatchers.awaited.size === 0 || !goToDispatcher(body)) return undefined;
 
   const until = dispatchers.awaited.get(term.atom?.text ?? "");
