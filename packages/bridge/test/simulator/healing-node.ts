@@ -33,7 +33,7 @@ export class HealingNode {
   /** Called with each function that the node runs for a bridge or client, and each list that it sends. */
   readonly onQuestion = new Set<(kind: "function" | "list") => void>();
   /** For each connection, how often each scope process behind it has asked for the large list. */
-  readonly largeLists = new WeakMap<object, Map<number, number>>();
+  largeLists = new WeakMap<object, Map<number, number>>();
   readonly #host: NodeHost;
 
   constructor(name: string, cluster: string, host: NodeHost) {
@@ -78,6 +78,8 @@ export class HealingNode {
     this.otp.scopes[name]?.kill();
     delete this.otp.scopes[name];
     if (name !== "pg") return;
+    // A new scope has to be asked again.
+    this.largeLists = new WeakMap();
     this.members = [];
     this.sessions = undefined;
   }
