@@ -11,7 +11,7 @@ const OTHER = { name: "other@h", creation: 7 };
 const entry = (cost: number): Pid => costMember(OTHER, 0, { cost, isInbound: false });
 
 /** We offer each route at the cost 1, and one other bridge has just changed. */
-function compare(routes: number, listed: Pid[]) {
+function compare(routes: number, listed: Pid[], { areAlike = false } = {}) {
   const clock = new FakeClock();
   const node = { listed, questions: 0, reports: 0 };
   const membersOf = async (): Promise<Pid[]> => {
@@ -19,14 +19,16 @@ function compare(routes: number, listed: Pid[]) {
     return node.listed;
   };
   const comparisons = new Comparisons("pool", membersOf, async () => [], clock);
-  const offers = Array.from({ length: routes }, (_, i) => ({ ...offer(i, { cost: 1 }), since: 1 }));
+  const choice = areAlike ? { routes: "all", steps: ["0"] } : undefined;
+  const alike = areAlike ? atom("alike") : undefined;
+  const offers = Array.from({ length: routes }, (_, i) => ({ ...offer(i, { cost: 1, choice }), since: 1 }));
   const bridges = new Map([[atom(OTHER.name), { revision: 1, isReady: true }]]);
   comparisons.invalidate();
 
   const run = async (seconds: number): Promise<void> => {
     for (let ms = 0; ms < seconds * 1000; ms += ROUND_MS) {
       clock.advance(ROUND_MS);
-      if (await comparisons.read({ offers, alike: undefined }, 1, bridges)) node.reports++;
+      if (await comparisons.read({ offers, alike }, 1, bridges)) node.reports++;
     }
   };
   const beaten = (): number => offers.filter((own) => comparisons.timesBeaten(own) > 0).length;
@@ -57,6 +59,14 @@ it("asks an idle node one question a second on average, and reports nothing", as
   Object.assign(node, { questions: 0, reports: 0 });
   await run(200);
   expect([node.questions, node.reports]).toEqual([200, 0]);
+});
+
+it("compares many routes less often, even if one question covers them all", async () => {
+  const { node, run } = compare(500, [entry(1)], { areAlike: true });
+  await run(11);
+  node.questions = 0;
+  await run(200);
+  expect(node.questions).toBe(2);
 });
 
 it("reports the end of a flapping node's pause after it, although timers fire early", () => {
