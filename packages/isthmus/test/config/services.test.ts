@@ -110,6 +110,9 @@ describe("a strategy's secret", () => {
 });
 
 describe("a secret that others can read", () => {
+  const advisedFor = (file: string, refusal: string): string =>
+    /read-only, write (\{.*?\}) instead/.exec(refusal)![1]!.replace("PATH", file);
+
   it.each([
     ["a cookie", clusters().replace("the-cookie-of-billing", "{ file: mounted }")],
     ["a lease's token", lease("lease: consul, token: { file: mounted }")],
@@ -117,17 +120,20 @@ describe("a secret that others can read", () => {
   ])("is accepted as %s after the edit that its error names", async (_, text) => {
     const refusal = await refusalOf(parse(text));
     expect(refusal).toContain(`chmod 400 ${mounted} `);
-    const [, key] = /read-only, add (.*) beside the key file/.exec(refusal)!;
-    expect(await refusalOf(parse(text.replace("file: mounted", `file: mounted, ${key}`)))).toBe("");
+    const edited = text.replace("{ file: mounted }", advisedFor("mounted", refusal));
+    expect(await refusalOf(parse(edited))).toBe("");
   });
 
-  it("gets other advice where there is no check_permissions", async () => {
+  it("is accepted as the home folder's cookie after the edit that its error names", async () => {
     writeFileSync(join(files.folder, ".erlang.cookie"), SECRET);
     chmodSync(join(files.folder, ".erlang.cookie"), 0o444);
     const text = clusters().replace("the-cookie-of-billing", "{ home: true }");
     const refusal = await refusalOf(parse(text, { env: { HOME: files.folder } }));
-    expect(refusal).toContain("write { file: PATH } instead");
-    expect(refusal).not.toContain("check_permissions");
+    const edited = text.replace("{ home: true }", advisedFor(".erlang.cookie", refusal));
+    expect(await refusalOf(parse(edited))).toBe("");
+  });
+
+  it("gets other advice from a command, which has no check_permissions", () => {
     expect(() => userCookie(mounted)).toThrow("pass the cookie in ISTHMUS_COOKIE instead");
   });
 });
