@@ -96,7 +96,8 @@ export class RecentFailures {
 
   /**
    * The main causes if, since some recent moment, at least five and at least half of the calls have failed.
-   * `OUTAGE_SHARE` is enough if that is the share of many calls, or of all since the failures began.
+   * The lower `OUTAGE_SHARE` applies if there were `MANY_CALLS` since that moment, or if that moment is when
+   * the failures began.
    */
   causesOfOutage(now: number): Tally[] {
     const successes = this.#successes();

@@ -50,7 +50,7 @@ export function withSecretsRead(
   );
 }
 
-/** @returns undefined if the file was not read, which is reported unless it was to be expected */
+/** @returns undefined after reporting a problem, or if the configuration is read without its secrets */
 function secretIn(reader: ConfigReader, reference: object, at: OptionPath): string | undefined {
   const { issues, output } = check(secretFile, reference);
   if (issues !== undefined) {

@@ -200,7 +200,10 @@ function lostCallers(
   ];
 }
 
-/** Whether this bridge cannot use NATS, which says nothing about the cluster's own site. */
+/**
+ * Whether this bridge cannot use NATS, which says nothing about the cluster's own site. An unreachable NATS
+ * has the same code as an unreachable site, so this relies on the messages of the trunk's `nats-client.ts`.
+ */
 function lacksNats({ site }: ClusterStatus, { sites }: BridgeStatus): boolean {
   return sites.some(
     ({ peer, state, lastReason }) =>
