@@ -167,7 +167,9 @@ export class ApiAccess {
     const file = tokenFile ?? join(serviceAccountPath, "token");
     const token = (await readTextFile(file))?.trim();
     if (token || (certFile !== undefined && tokenFile === undefined)) return token || undefined;
-    const todo = "In a pod, set automountServiceAccountToken. Elsewhere, set token_file.";
+    // Only the strategy can log in with a certificate.
+    const keys = this.#options.remedies === undefined ? "token_file or cert_file" : "token_file";
+    const todo = `In a pod, set automountServiceAccountToken. Elsewhere, set ${keys}.`;
     throw failed(`There is no token in ${file}. ${todo}`, { file });
   }
 }
