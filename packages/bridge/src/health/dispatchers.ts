@@ -8,6 +8,7 @@
 import type { Clock } from "@isthmus/wire";
 import { within } from "@isthmus/wire/internal";
 import { pattern } from "../plan/pattern.ts";
+import { CHANNEL_SERVER } from "../plan/pub-subs.ts";
 import { hasFunction, MISSING_MS } from "./exported-functions.ts";
 import { canAsk, type NodeWatcher } from "./node-watcher.ts";
 
@@ -15,6 +16,11 @@ import { canAsk, type NodeWatcher } from "./node-watcher.ts";
  * How long broadcasts wait for an answer. After that, the node's last answer counts, or they go as they are.
  */
 export const PATIENCE_MS = 2000;
+/**
+ * Many nodes never have Phoenix, and they lose no broadcast for that. They are rarely asked again, because
+ * outside a release, each question makes a node search its whole code path.
+ */
+const WITHOUT_PHOENIX_MS = 60_000;
 const DISPATCH = { function: pattern("dispatch"), arity: 3, isMisspelt: false };
 
 /** What one node has said about each dispatcher, by the module's name. */
@@ -59,8 +65,13 @@ export class Dispatchers {
     const isPresent = await hasFunction(this.#watcher, { ...DISPATCH, module });
     if (isPresent !== undefined) this.#known.set(module, isPresent ? "present" : "missing");
 
-    const mayChange = this.#unconfirmed().length > 0 && this.#watcher.isOtp !== false;
-    this.#watcher.every(mayChange ? MISSING_MS : undefined, this.#poll);
+    this.#watcher.every(this.#pollMs(), this.#poll);
+  }
+
+  #pollMs(): number | undefined {
+    const unconfirmed = this.#unconfirmed();
+    if (unconfirmed.length === 0 || this.#watcher.isOtp === false) return undefined;
+    return unconfirmed.length === 1 && this.lacks(CHANNEL_SERVER) ? WITHOUT_PHOENIX_MS : MISSING_MS;
   }
 
   /** A module can be deployed without a restart. No broadcast waits for these questions. */
