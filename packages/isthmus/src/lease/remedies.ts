@@ -1,8 +1,8 @@
 import type { Remedies } from "@isthmus/strategies/internal";
 
 /**
- * What to do about a failed HTTP request. A lease shares its HTTP client with the discovery strategies, whose
- * advice names options that a lease does not have.
+ * The advice in the errors of a lease's HTTP requests. A lease uses the HTTP client of the discovery
+ * strategies, but needs its own advice, because the default names options that a lease does not have.
  */
 export function leaseRemedies(clientCertificate: string): Remedies {
   return {

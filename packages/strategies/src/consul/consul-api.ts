@@ -17,9 +17,12 @@ export interface ConsulAccess {
   readonly certFile?: string | undefined;
   /** The path of that certificate's private key. */
   readonly keyFile?: string | undefined;
-  /** Chooses those two files for each HTTPS request, in place of `certFile` and `keyFile`. @internal */
+  /**
+   * Returns the client certificate and key for each HTTPS request. It overrides `certFile` and `keyFile`.
+   * @internal
+   */
   readonly clientFiles?: () => ClientFiles;
-  /** The name that the agent's certificate must have. @default the URL's host */
+  /** The host name that the Consul agent's certificate must have. @default the URL's host */
   readonly servername?: string | undefined;
   readonly rejectUnauthorized?: boolean;
   /** The advice in errors, for a caller that is not a strategy. @internal */
