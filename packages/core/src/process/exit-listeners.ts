@@ -1,14 +1,17 @@
 import type { Term } from "@isthmus/etf";
 import { catching } from "@isthmus/wire/internal";
+import { without } from "./bursts.ts";
 
 /** Callbacks for the exit of one process. */
 export class ExitListeners {
-  readonly #listeners = new Set<(reason: Term) => void>();
+  #listeners = new Set<(reason: Term) => void>();
 
   /** @returns a function that removes the callback */
   add(run: (reason: Term) => void): () => void {
     this.#listeners.add(run);
-    return () => this.#listeners.delete(run);
+    return () => {
+      this.#listeners = without(this.#listeners, run);
+    };
   }
 
   /**

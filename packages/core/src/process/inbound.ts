@@ -1,6 +1,7 @@
 import { type Atom, Pid, type Reference, type Term } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
 import { NOPROC } from "./atoms.ts";
+import { without } from "./bursts.ts";
 import { ExitReason } from "./exit-reason.ts";
 import type { LocalSignals, Outbound, SpawnRequest } from "./outbound.ts";
 import type { Registry } from "./registry.ts";
@@ -30,7 +31,7 @@ export interface InboundOptions {
  */
 export class Inbound implements LocalSignals {
   /** The spawn requests that are waiting for a reply, keyed by the number of their reference. */
-  readonly spawning = new Map<number, SpawnWaiter>();
+  spawning = new Map<number, SpawnWaiter>();
   readonly #registry: Registry;
   readonly #outbound: Outbound;
   readonly #spawn: (request: SpawnRequest) => void;
@@ -111,7 +112,7 @@ export class Inbound implements LocalSignals {
     const number = this.#registry.references.number(ref);
     const waiter = this.spawning.get(number);
     if (waiter === undefined || waiter.node !== from) return;
-    this.spawning.delete(number);
+    this.spawning = without(this.spawning, number);
     waiter.replied(flags, result);
   }
 }

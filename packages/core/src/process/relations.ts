@@ -1,6 +1,7 @@
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { ResolvedName } from "./address.ts";
+import { without } from "./bursts.ts";
 import type { ProcessContext } from "./context.ts";
 import type { ExitReason } from "./exit-reason.ts";
 import { referenceNumber } from "./identifiers.ts";
@@ -182,7 +183,7 @@ export class Relations {
     const known = this.#nodes.get(node);
     if (known?.delete(key) !== true) return;
     if (known.size === 0) this.#nodes.delete(node);
-    owner.relations.delete(key);
+    owner.relations = without(owner.relations, key);
     this.#all--;
   }
 
