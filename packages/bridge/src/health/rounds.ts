@@ -2,7 +2,8 @@
 //
 // A poll runs whenever the clock passes a multiple of its interval, no matter when it was added. Polls with
 // related intervals therefore run in the same round, where their questions can share a request
-// (`node-watcher.ts`).
+// (`node-watcher.ts`). The more frequent polls run first. Otherwise `silence.ts` would take the questions of
+// the same round for unanswered ones, and send a barrier after them.
 
 import type { Clock, Timer } from "@isthmus/wire";
 import { realTime } from "@isthmus/wire/internal";
@@ -64,7 +65,7 @@ export class Rounds {
   }
 
   #run(now: number): void {
-    const rounds = [...this.#rounds.values()].filter(({ due }) => due <= now);
+    const rounds = [...this.#rounds.values()].filter(({ due }) => due <= now).sort((a, b) => a.ms - b.ms);
     for (const round of rounds) round.due = nextMultiple(round.ms, now);
     this.#schedule();
     for (const poll of rounds.flatMap(({ polls }) => [...polls])) {

@@ -2,6 +2,7 @@ import { expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { NodeWatcher } from "../../src/health/node-watcher.ts";
 import { Rounds } from "../../src/health/rounds.ts";
+import { Silence } from "../../src/health/silence.ts";
 
 it("a poll that has no answer yet is skipped, so that questions do not pile up on a slow node", async () => {
   const clock = new FakeClock();
@@ -16,6 +17,30 @@ it("a poll that has no answer yet is skipped, so that questions do not pile up o
   await new Promise(setImmediate);
   clock.advance(100);
   expect(slow).toHaveBeenCalledTimes(2);
+});
+
+it("a node that answers a slower poll's questions in time gets no barrier", () => {
+  const clock = new FakeClock();
+  const connection = { isBeam: true, isReading: true, sent: 0, backlog: 0, chunksRead: 0 };
+  const barrier = vi.fn(() => new Promise(() => undefined));
+  const watcher = new NodeWatcher(connection, undefined, new Rounds(clock), { ownMonitors: { barrier } });
+  const answer = (): void => {
+    connection.chunksRead++;
+    watcher.confirmed = connection.sent;
+  };
+  let answers = true;
+  watcher.every(250, () => {
+    connection.sent += 100;
+    if (answers) clock.after(1, answer);
+  });
+  const onChange = vi.fn();
+  new Silence(watcher, onChange).configure(1000, true, false);
+
+  clock.advance(5100);
+  expect(barrier).not.toHaveBeenCalled();
+  answers = false;
+  clock.advance(150 + 1050);
+  expect([barrier.mock.calls.length, onChange.mock.calls]).toEqual([1, [[true]]]);
 });
 
 it("a node is not asked much more often about 1,000 names than about 100", () => {
