@@ -7,7 +7,7 @@ const TRIPS = 8;
 export class ListReadings {
   readonly #noticeMs: number;
   #askedAt = -Infinity;
-  #trips: number[] = [];
+  readonly #trips: number[] = [];
   #hadGap = true;
 
   /** @param noticeMs the shortest time for which a nearby node lists a bridge as stopping */
@@ -21,7 +21,7 @@ export class ListReadings {
   }
 
   record(askedAt: number, answeredAt: number): void {
-    this.#trips = [...this.#trips, answeredAt - askedAt].slice(-TRIPS);
+    if (this.#trips.push(answeredAt - askedAt) > TRIPS) this.#trips.shift();
     this.#hadGap = this.#isOverdue(answeredAt);
     this.#askedAt = askedAt;
   }

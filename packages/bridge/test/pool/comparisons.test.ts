@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { Comparisons } from "../../src/pool/comparisons.ts";
 import { FlappingNodes } from "../../src/pool/flapping-nodes.ts";
-import { costMember } from "../../src/pool/list-terms.ts";
+import { costMember, inPool } from "../../src/pool/list-terms.ts";
 import { ROUND_MS } from "../../src/pool/listed-node.ts";
 import { offer } from "../../src/pool/services.ts";
 
@@ -67,6 +67,18 @@ it("compares many routes less often, even if one question covers them all", asyn
   node.questions = 0;
   await run(200);
   expect(node.questions).toBe(2);
+});
+
+it("asks about an offer without a choice while it asks whether all bridges choose alike", () => {
+  const asked = [];
+  const neverAnswers = (group) => new Promise<Pid[]>(() => asked.push(group));
+  const comparisons = new Comparisons("pool", neverAnswers, async () => [], new FakeClock());
+  const choice = { routes: "all", steps: ["0"] };
+  const offers = [offer(1, { cost: 1, choice }), offer(2, { cost: 1, choice }), offer(3, { cost: 1 })];
+  const bridges = new Map([[atom(OTHER.name), { revision: 1, isReady: true }]]);
+
+  void comparisons.read({ offers: offers.map((own) => ({ ...own, since: 1 })), alike: 0 }, 1, bridges);
+  expect(asked).toEqual([inPool("pool", 0), inPool("pool", 3)]);
 });
 
 it("reports the end of a flapping node's pause after it, although timers fire early", () => {

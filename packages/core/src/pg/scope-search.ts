@@ -3,7 +3,7 @@
 
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import type { Timer } from "@isthmus/wire";
+import type { Clock } from "@isthmus/wire";
 import type { Connection } from "../net/connection.ts";
 import type { Process } from "../process/process.ts";
 import type { CompletePgOptions } from "./options.ts";
@@ -50,14 +50,11 @@ export function searchScope(
     hurried.set(name, stop);
   }
 
-  function askAll(): Timer {
+  function askAll(): void {
     for (const { node: name } of node.nodes()) {
       const connection = node.connection(internWeakly(name));
       if (connection !== undefined && !isBusy(connection)) peers.discover(connection.peer);
     }
-    return clock.after(discoverIntervalMs, () => {
-      timer = askAll();
-    });
   }
 
   const stopListening = node.onNodeEvent((event) => {
@@ -69,11 +66,22 @@ export function searchScope(
     if (hurriesForNewNodes && isRelease && peers.needsAsking(name)) hurry(name, NEW_NODE.forMs);
     else peers.discover(name);
   });
-  let timer = askAll();
+  askAll();
+  const stopAsking = node.repeat?.(discoverIntervalMs, askAll) ?? repeat(clock, discoverIntervalMs, askAll);
 
   return () => {
     stopListening();
-    timer.cancel();
+    stopAsking();
     for (const stop of [...hurried.values()]) stop();
   };
+}
+
+/** @returns a function that stops the timer */
+function repeat(clock: Clock, ms: number, task: () => void): () => void {
+  const run = (): void => {
+    timer = clock.after(ms, run);
+    task();
+  };
+  let timer = clock.after(ms, run);
+  return () => timer.cancel();
 }

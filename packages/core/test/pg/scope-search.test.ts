@@ -45,6 +45,26 @@ it.each([
   expect(await (await connect(options)).questionsIn(10)).toBe(questions);
 });
 
+it("leaves the timing to a node that has rounds of its own", async () => {
+  const { network, node, questionsIn, pg } = await connect({ hidden: true });
+  pg.close();
+  const tasks = new Map();
+  const repeat = (ms, task) => {
+    tasks.set(task, ms);
+    return () => tasks.delete(task);
+  };
+  const scope = startPg({ ...node, repeat }, { clock: network.clock });
+  const send = vi.spyOn(scope.process, "send");
+
+  await questionsIn(5);
+  expect([send.mock.calls.length, [...tasks.values()]]).toEqual([0, [1000]]);
+  for (const task of tasks.keys()) task();
+  expect(send).toHaveBeenCalledOnce();
+
+  scope.close();
+  expect(tasks.size).toBe(0);
+});
+
 it("asks no more once it has found the scope, or is closed", async () => {
   const found = await connect();
   startPg(pgNode(found.right), { clock: found.network.clock });
