@@ -2,8 +2,8 @@
 //
 // A poll runs whenever the clock passes a multiple of its interval, no matter when it was added. Polls with
 // related intervals therefore run in the same round, where their questions can share a request
-// (`node-watcher.ts`). The more frequent polls run first. Otherwise `silence.ts` would take the questions of
-// the same round for unanswered ones, and send a barrier after them.
+// (`node-watcher.ts`). The more frequent polls run first. Otherwise the frequent check in `silence.ts` would
+// see a request that a slower poll has only just sent, treat it as unanswered, and probe the node needlessly.
 
 import type { Clock, Timer } from "@isthmus/wire";
 import { realTime } from "@isthmus/wire/internal";

@@ -21,7 +21,8 @@ export class ListReadings {
   }
 
   record(askedAt: number, answeredAt: number): void {
-    if (this.#trips.push(answeredAt - askedAt) > TRIPS) this.#trips.shift();
+    this.#trips.push(answeredAt - askedAt);
+    if (this.#trips.length > TRIPS) this.#trips.shift();
     this.#hadGap = this.#isOverdue(answeredAt);
     this.#askedAt = askedAt;
   }

@@ -1,9 +1,10 @@
 /**
  * Removes a key from a map or set that fills and empties in bursts, as those of pending calls do.
  *
- * V8 links each table that a map or set has outgrown to the next one, and leaves the entries in it. Once one
- * of these tables is in the old generation, all later entries survive until a full garbage collection. We end
- * that chain by replacing the map or set once it is empty, so do not keep another reference to it.
+ * When a map or set grows or shrinks, V8 copies its entries to a new hash table. The old table keeps those
+ * entries and points to the new one. In a long-lived map, this chain keeps deleted entries in memory until a
+ * full garbage collection. So we replace the map or set once it is empty, and callers must not keep the old
+ * one.
  * @returns the map or set to use from now on
  */
 export function without<Key, All extends Map<Key, unknown> | Set<Key>>(all: All, key: Key): All {
