@@ -78,6 +78,17 @@ async function replaceNode(world: World): Promise<void> {
       history.violate("recovery", `${label} keeps the nodes that have left`);
 }
 
+/**
+ * The simulator's own records must not count. These loops stay outside the async function that calls them,
+ * because V8 can keep a worker in that function's saved registers, and with it a replaced node's connections.
+ */
+function forgetRecords({ history, workers }: World, servers: number): void {
+  for (const worker of workers.splice(servers)) worker.process.exit();
+  for (const worker of workers) worker.forget();
+  for (const list of [history.sent, history.relations, history.broadcasts, history.trace]) list.length = 0;
+  history.monitored.clear();
+}
+
 /** Says how much the heap has grown in `hours`, after as many rounds again to warm up, or six at most. */
 export async function measureGrowth(world: World, hours: number): Promise<string> {
   const { history, workers } = world;
@@ -91,12 +102,7 @@ export async function measureGrowth(world: World, hours: number): Promise<string
       await replaceNode(world);
       await demandRecovery(world);
       await runFor(ROUND_MS);
-      // The simulator's own records must not count.
-      for (const worker of workers.splice(servers)) worker.process.exit();
-      for (const worker of workers) worker.forget();
-      for (const list of [history.sent, history.relations, history.broadcasts, history.trace])
-        list.length = 0;
-      history.monitored.clear();
+      forgetRecords(world, servers);
     }
     return sizesByKind();
   };
