@@ -7,7 +7,8 @@ import { root } from "../../scripts/lib/root.mjs";
  * A mocked module must not have been loaded yet, and other files' garbage would disturb a measurement of
  * memory.
  */
-const NEEDS_OWN_PROCESS = /vi\.mock\(|second-guard-off|memoryUsage\(\)[.;]|liveHeap\(\)/;
+const NEEDS_OWN_PROCESS =
+  /vi\.mock\(|second-guard-off|memoryUsage\(\)[.;]|liveHeap\(\)|getHeapSpaceStatistics\(\)/;
 
 const MOCKS_MODULE = /vi\.(mock|doMock|resetModules)\(|import \* as (\w+) .*vi\.spyOn\(\2,/s;
 

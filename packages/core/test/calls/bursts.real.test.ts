@@ -1,3 +1,5 @@
+// This file needs its own process. Once another test has kept thousands of calls pending, V8 allocates all
+// later ones in the old generation from the start.
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
