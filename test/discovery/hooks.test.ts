@@ -154,7 +154,7 @@ describe("the hooks of a BEAM node", () => {
 
       strategy.set(b.node);
       await until(async () => (await a.eval("nodes()")) === `['${b.node}']`, "the other is disconnected");
-      expect(await c.eval("nodes()")).toBe("[]");
+      await expect.poll(() => c.eval("nodes()")).toBe("[]");
     });
 
     it("with functions of its own", async () => {

@@ -6,6 +6,7 @@ import { startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 
 const patiently = { timeout: 30_000, interval: 20 };
+const LOST_NODES = "{messages, Events} = process_info(self(), messages), [N || {nodedown, N} <- Events]";
 
 it("a node leaves its cluster, and the others stay connected to each other", async () => {
   const mapper = await startEpmd();
@@ -13,6 +14,7 @@ it("a node leaves its cluster, and the others stay connected to each other", asy
   const beams = await Promise.all(
     names.map((name) => startBeam({ name, cookie: "mesh", epmdPort: mapper.port })),
   );
+  const [leaver, ...others] = beams;
   const config = await parseFormConfig(
     `node: { name: a@127.0.0.1, cookie: mesh, epmd: { port: ${mapper.port} } }
 topologies: { main: { strategy: epmd, config: { hosts: [${names.slice(1).join(", ")}] } } }
@@ -24,12 +26,17 @@ topologies: { main: { strategy: epmd, config: { hosts: [${names.slice(1).join(",
   try {
     expect(await formation.completed(30_000, 2)).toBe(true);
     await expect.poll(sizes, patiently).toEqual(["3", "3", "3", "3"]);
+    for (const other of others) await other.eval("net_kernel:monitor_nodes(true)");
     await formation.drain(1000);
     await formation.leave();
-    expect(await sizes()).toEqual(["0", "2", "2", "2"]);
+    expect(await leaver!.eval("nodes()")).toBe("[]");
+    // The others notice the closed connections slightly later.
+    await expect.poll(sizes, patiently).toEqual(["0", "2", "2", "2"]);
     // `global` would disconnect others within a moment
     await new Promise((resolve) => setTimeout(resolve, 2000));
     expect(await sizes()).toEqual(["0", "2", "2", "2"]);
+    // The events also show a connection that was lost and made again.
+    for (const other of others) expect(await other.eval(LOST_NODES)).toBe("['a@127.0.0.1']");
   } finally {
     await formation.stop();
     for (const beam of beams) await beam.stop();

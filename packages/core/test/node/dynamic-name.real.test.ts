@@ -91,7 +91,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       await Promise.all([node.connect(other.name), node.connect(BEAM)]);
       expect(node.nodes()).toHaveLength(2);
       await expect.poll(() => other.nodes().map(({ node }) => node)).toEqual([node.name]);
-      expect(await pair.beam.eval(`lists:member('${node.name}', nodes(hidden))`)).toBe("true");
+      await expect.poll(() => pair.beam.eval(`lists:member('${node.name}', nodes(hidden))`)).toBe("true");
     });
 
     it("is assigned to a BEAM that connects to us first", async () => {
