@@ -16,6 +16,7 @@ import { atom, Pid } from "@isthmus/etf";
 import { type Clock, silentLogger, systemClock } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { TurnCounter } from "../../../test/support/turn-counter.ts";
 import { type ClusterNames, Translator } from "../src/identity/translator.ts";
 import type { TakeoverOptions } from "../src/plan/options.ts";
 import { StateFile } from "../src/runtime/state-file.ts";
@@ -207,15 +208,9 @@ it("lets other work run while it saves many entries", async () => {
   const path = join(folder, "state");
   const { there, close } = await run(path);
   mention(there, 8000);
-  let turns = 0;
-  const count = (): void => {
-    turns++;
-    next = setImmediate(count);
-  };
-  let next = setImmediate(count);
+  using turns = new TurnCounter();
   await close();
-  clearImmediate(next);
-  expect(turns).toBeGreaterThan(20);
+  expect(turns.count).toBeGreaterThan(20);
   const { clusters } = JSON.parse(readFileSync(path, "utf8")) as {
     clusters: Record<string, { nodes: unknown[] }>;
   };

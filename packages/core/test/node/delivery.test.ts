@@ -1,7 +1,8 @@
-import { atom, type Term, TermMap, tuple } from "@isthmus/etf";
+import { atom, type Term, TermMap, TermReader, tuple } from "@isthmus/etf";
 import { silentLogger } from "@isthmus/wire";
 import { expect, it, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
+import { TurnCounter } from "../../../../test/support/turn-counter.ts";
 import { startNode } from "../../src/index.ts";
 import { TestCluster } from "../../src/testing.ts";
 
@@ -65,24 +66,30 @@ it("a large message lets other code run, and later messages wait for it", { tags
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const order: unknown[] = [];
-  let turns = 0;
+  // Receiving the bytes takes several turns by itself, so only count the turns in which they are decoded.
+  using turns = new TurnCounter();
+  const decodingTurns = new Set<number>();
+  const { part } = TermReader.prototype;
+  using _decoding = vi.spyOn(TermReader.prototype, "part").mockImplementation(function (terms) {
+    decodingTurns.add(turns.count);
+    return part.call(this, terms);
+  });
   const rows = Array.from({ length: 300_000 }, (_, id) => tuple(id, 1.5));
   const all = new Promise<void>((resolve) => {
     const onMessage = (message: Term): void => {
-      order.push(Array.isArray(message) ? [message.length, turns > 1] : message);
+      order.push(Array.isArray(message) ? [message.length, decodingTurns.size > 1] : message);
+      decodingTurns.clear();
       if (order.length === 4) resolve();
     };
     shop.spawn({ name: "sink", onMessage });
     shop.spawn({ name: "copies", copyBinaries: true, onMessage });
   });
-  const counting = setInterval(() => turns++, 0);
   const node = await cluster.start("js");
   for (const name of ["sink", "copies"]) {
     node.send({ name, node: shop.name }, rows);
     node.send({ name, node: shop.name }, atom(name));
   }
   await all;
-  clearInterval(counting);
   const long = [rows.length, true];
   expect(order).toEqual([long, atom("sink"), long, atom("copies")]);
 });
