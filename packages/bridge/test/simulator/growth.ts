@@ -79,8 +79,9 @@ async function replaceNode(world: World): Promise<void> {
 }
 
 /**
- * The simulator's own records must not count. These loops stay outside the async function that calls them,
- * because V8 can keep a worker in that function's saved registers, and with it a replaced node's connections.
+ * The simulator's own records must not count. These loops stay outside the async function that calls them.
+ * While that function waits, V8 can keep a finished loop's variable alive, and the worker in it would hold on
+ * to a replaced node's connections.
  */
 function forgetRecords({ history, workers }: World, servers: number): void {
   for (const worker of workers.splice(servers)) worker.process.exit();
