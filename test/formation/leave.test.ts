@@ -35,7 +35,7 @@ topologies: { main: { strategy: epmd, config: { hosts: [${names.slice(1).join(",
     // `global` would disconnect others within a moment
     await new Promise((resolve) => setTimeout(resolve, 2000));
     expect(await sizes()).toEqual(["0", "2", "2", "2"]);
-    // The events also show a connection that was lost and made again.
+    // The counts would miss a brief disconnect between the others, so check their `nodedown` events too.
     for (const other of others) expect(await other.eval(LOST_NODES)).toBe("['a@127.0.0.1']");
   } finally {
     await formation.stop();

@@ -79,9 +79,10 @@ async function replaceNode(world: World): Promise<void> {
 }
 
 /**
- * The simulator's own records must not count. These loops stay outside the async function that calls them.
- * While that function waits, V8 can keep a finished loop's variable alive, and the worker in it would hold on
- * to a replaced node's connections.
+ * Clears the simulator's own records, so that they do not count as growth of the heap.
+ *
+ * Do not inline this into the async function that calls it. While an async function waits, V8 can keep the
+ * last value of a loop variable alive. Here that is a worker, which holds a replaced node's connections.
  */
 function forgetRecords({ history, workers }: World, servers: number): void {
   for (const worker of workers.splice(servers)) worker.process.exit();

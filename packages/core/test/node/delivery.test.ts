@@ -66,7 +66,7 @@ it("a large message lets other code run, and later messages wait for it", { tags
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const order: unknown[] = [];
-  // Receiving the bytes takes several turns by itself, so only count the turns in which they are decoded.
+  // Just receiving the message takes several turns of the event loop, so count only the turns that decode it.
   using turns = new TurnCounter();
   const decodingTurns = new Set<number>();
   const { part } = TermReader.prototype;
