@@ -60,15 +60,14 @@ it(`${RESTARTS} restarts fail no call of up to ${LONGEST_MS} ms and 20 MB`, {
     onTestFinished(async () => void (await release.kill()));
     return release;
   }
-  async function bothServe(): Promise<void> {
+  async function waitForNodes(count: number): Promise<void> {
+    const series = new RegExp(`^isthmus_route_nodes\\{.*state="up"\\} ${count}$`, "m");
     for (const bridge of bridges)
-      await expect
-        .poll(async () => (await bridge.get("/metrics")).text, { interval: 200 })
-        .toMatch(/^isthmus_route_nodes\{.*state="up"\} 2$/m);
+      await expect.poll(async () => (await bridge.get("/metrics")).text, { interval: 200 }).toMatch(series);
   }
 
   const releases = await Promise.all([0, 1].map(boot));
-  await bothServe();
+  await waitForNodes(2);
   await served(shop, "plain", BRIDGES.length);
   await shop.eval(`service_probe:start_load(${LONGEST_MS})`);
 
@@ -77,9 +76,11 @@ it(`${RESTARTS} restarts fail no call of up to ${LONGEST_MS} ms and 20 MB`, {
     process.kill(releases[i].pid, "SIGTERM");
     expect((await releases[i].exited).code, releases[i].output).toBe(0);
     expect(releases[i].output).not.toContain("timed out");
+    // Cached metrics from before the stop could otherwise pass for the node's return.
+    await waitForNodes(1);
 
     releases[i] = await boot(i);
-    await bothServe();
+    await waitForNodes(2);
   }
 
   const outcomes = "lists:usort([Outcome || {_, _, Outcome} <- service_probe:stop_calls()])";

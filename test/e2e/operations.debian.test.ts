@@ -121,6 +121,11 @@ describe("a running bridge", () => {
       .toBe(0);
     await shop.eval(`catch ${CALL}`);
     await expect.poll(() => bridge.metric(`isthmus_call_failures_total${orders}`)).toBe(1);
+    // The status has a cache of its own, so it can be older than the metrics.
+    const readStatus = async () => JSON.parse((await bridge.get("/status")).text).bridge;
+    await expect
+      .poll(async () => (await readStatus()).traffic.find(({ name }) => name === "orders").failures)
+      .toBe(1);
     const down = start([command, "status", "--url", bridge.url]);
     expect(await down.ended).toBe(0);
     expect(down.output).toMatch(/The nodes of billing have stopped.*\n +billing1@127.0.0.1 \(/s);
