@@ -53,9 +53,9 @@ async function restartWith(south: NatsUser): Promise<void> {
 it("names a refused login, until the login works", async () => {
   server = await startNats({ users: [NORTH, { ...SOUTH, password: "another" }] });
   const south = await run("south");
-  const status = await printedStatus(south);
-  expect(status).toContain("Check the NATS user and password");
-  expect(status).not.toContain("s3cret");
+  // The admin server answers before the bridge has tried to log in.
+  await expect.poll(() => printedStatus(south), patiently).toContain("Check the NATS user and password");
+  expect(await printedStatus(south)).not.toContain("s3cret");
 
   await restartWith(SOUTH);
   await expect.poll(async () => (await trunkOf(south)).lastReason, patiently).toBeUndefined();
