@@ -35,9 +35,10 @@ it.skipIf(process.platform === "win32")(
   { tags: ["long"] },
   async () => {
     const node = [process.execPath, "--conditions=@isthmus/source", "--import", LOADER.href];
+    // The limit must exceed the number of our modules, because Node.js may read them all at once.
     const child = spawn(
       "sh",
-      ["-c", 'ulimit -n 100 && exec "$@"', "sh", ...node, "--input-type=module", "-e", PROGRAM],
+      ["-c", 'ulimit -n 1000 && exec "$@"', "sh", ...node, "--input-type=module", "-e", PROGRAM],
       {
         cwd: fileURLToPath(new URL("../..", import.meta.url)),
         stdio: ["pipe", "pipe", "inherit"],
