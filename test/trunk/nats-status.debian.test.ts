@@ -1,5 +1,5 @@
 // What `isthmus status` says at the listening site when a real NATS server refuses that site.
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
 import { type Nats, type NatsUser, startNats } from "../support/nats.ts";
@@ -53,9 +53,13 @@ async function restartWith(south: NatsUser): Promise<void> {
 it("names a refused login, until the login works", async () => {
   server = await startNats({ users: [NORTH, { ...SOUTH, password: "another" }] });
   const south = await run("south");
-  // The admin server answers before the bridge has tried to log in.
-  await expect.poll(() => printedStatus(south), patiently).toContain("Check the NATS user and password");
-  expect(await printedStatus(south)).not.toContain("s3cret");
+  // The admin server can answer before the bridge has tried to log in.
+  const status = await vi.waitFor(async () => {
+    const printed = await printedStatus(south);
+    expect(printed).toContain("Check the NATS user and password");
+    return printed;
+  }, patiently);
+  expect(status).not.toContain("s3cret");
 
   await restartWith(SOUTH);
   await expect.poll(async () => (await trunkOf(south)).lastReason, patiently).toBeUndefined();
