@@ -76,7 +76,7 @@ it(`${RESTARTS} restarts fail no call of up to ${LONGEST_MS} ms and 20 MB`, {
     process.kill(releases[i].pid, "SIGTERM");
     expect((await releases[i].exited).code, releases[i].output).toBe(0);
     expect(releases[i].output).not.toContain("timed out");
-    // Cached metrics from before the stop could otherwise pass for the node's return.
+    // Without this wait, cached metrics that still show both nodes could end the next wait too early.
     await waitForNodes(1);
 
     releases[i] = await boot(i);
