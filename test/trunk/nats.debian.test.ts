@@ -114,14 +114,18 @@ describe("a trunk over NATS", () => {
   it("messages that NATS loses are sent again", async () => {
     const server = await nats();
     const south = await startSouth({ servers: server.url });
-    // a client that loses every 200th message, as a slow consumer may
+    // This client loses about every 200th message, as a slow consumer may. The distance between losses grows,
+    // because a connection that resends exactly that many messages would lose the same one in every attempt.
+    let distance = 200;
     let count = 0;
     const lossy = async () => ({
       connect: async (options: object) => {
         const connection = await connect(options);
         const publish = connection.publish.bind(connection);
         connection.publish = (subject, payload) => {
-          if (++count % 200 !== 0) publish(subject, payload);
+          if (++count < distance) return publish(subject, payload);
+          count = 0;
+          distance++;
         };
         return connection;
       },
