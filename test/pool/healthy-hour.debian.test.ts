@@ -1,5 +1,5 @@
 // Alerts that fire during an ordinary deployment get switched off. Each scrape here stands for one minute.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { DOWN, firedAlerts, parseScrape, type Scrape, total } from "../support/alerts.ts";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
@@ -54,22 +54,26 @@ async function stopBridge(name: string): Promise<void> {
   bridges.delete(name);
 }
 
-const scrape = async (bridge: RunningBridge) => parseScrape((await bridge.get("/metrics")).text);
-
-/** A state that passes in a moment must not be stretched to a minute. */
-async function settled(): Promise<void> {
-  const seenBy = async (bridge: RunningBridge) => {
-    const metrics = await scrape(bridge);
-    return {
+/**
+ * A state that passes in a moment must not be stretched to minutes, so every scrape waits for it to pass. For
+ * example, a bridge that loses a cluster is unready until it has read that the other bridge has lost it too.
+ */
+function settledScrape(bridge: RunningBridge): Promise<Scrape> {
+  const running = { shop: nodesOf("shop").length, billing: nodesOf("billing").length, bridges: bridges.size };
+  return vi.waitFor(async () => {
+    const metrics = parseScrape((await bridge.get("/metrics")).text);
+    expect({
       shop: total(metrics, /^isthmus_cluster_connections.*cluster="shop"/),
       billing: total(metrics, /^isthmus_route_nodes.*state="up"/),
       bridges: total(metrics, /^isthmus_pool_bridges/),
       ready: metrics.get("isthmus_ready"),
-    };
-  };
-  const running = { shop: nodesOf("shop").length, billing: nodesOf("billing").length, bridges: bridges.size };
-  for (const bridge of bridges.values())
-    await expect.poll(() => seenBy(bridge), SOON).toEqual({ ...running, ready: 1 });
+    }).toEqual({ ...running, ready: 1 });
+    return metrics;
+  }, SOON);
+}
+
+async function settled(): Promise<void> {
+  for (const bridge of bridges.values()) await settledScrape(bridge);
 
   const listed = "length(Isthmus.Pool.bridges({:function, Billing.Api, :hello, 0}))";
   for (const shop of nodesOf("shop"))
@@ -85,7 +89,7 @@ async function record(pool: Scrape[][], minutes: number): Promise<void> {
 
     for (const [i, name] of BRIDGES.entries()) {
       const bridge = bridges.get(name);
-      pool[i].push(bridge === undefined ? DOWN : await scrape(bridge));
+      pool[i].push(bridge === undefined ? DOWN : await settledScrape(bridge));
     }
   }
 }
