@@ -41,7 +41,10 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     title: "a link that ends theirs",
-    code: worker(`R = monitor(process, W), spawn(fun() -> link(W), exit(boom) end), ${down}`),
+    // The call confirms the monitor, which the signals of another process could otherwise overtake.
+    code: worker(
+      `R = monitor(process, W), gen_server:call({orders, N}, whoami), spawn(fun() -> link(W), exit(boom) end), ${down}`,
+    ),
   },
   { title: "`exit/2`", code: worker(`R = monitor(process, W), exit(W, kill), ${down}`) },
   {
@@ -127,7 +130,8 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     title: "`pg` groups",
-    code: "{ok, _} = pg:start(pg), {orders, N} ! x, rpc:call(N, pg, start, [pg]), rpc:call(N, pg, join, [g, element(1, gen_server:call({orders, N}, whoami))]), timer:sleep(300), length(pg:get_members(g))",
+    code: `{ok, _} = pg:start(pg), {orders, N} ! x, rpc:call(N, pg, start, [pg]), rpc:call(N, pg, join, [g, element(1, gen_server:call({orders, N}, whoami))]),
+      fun Wait(Left) -> case pg:get_members(g) of [] when Left > 0 -> timer:sleep(50), Wait(Left - 1); Members -> length(Members) end end(50)`,
     why: "`pg` ignores hidden nodes, so use [`groups`][groups]",
   },
   { title: "`nodes/0`", code: "nodes()", why: "mirrors are hidden nodes, so use `nodes(hidden)`" },

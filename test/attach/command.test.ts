@@ -305,13 +305,17 @@ eachOtp("the record", ({ erl }) => {
 
   it("has links, their exit signals, group leaders, and io replies that nobody has asked for", async () => {
     const before = record().length;
+    // Each call confirms the signals before it. Otherwise the unlink could cancel a link that still waits,
+    // and the new process could overtake the monitor.
     const code = `P = spawn(N, timer, sleep, [infinity]),
+      link(P),
       erpc:call(N, io, format, ["printed~n"]),
-      link(P), unlink(P),
+      unlink(P),
       group_leader(self(), P),
       {some_name, N} ! {io_reply, hidden, ok},
       P ! {io_reply, make_ref(), ok},
       Ref = monitor(process, P),
+      erpc:call(N, erlang, node, []),
       spawn(fun() -> link(P), exit(through_the_link) end),
       receive {'DOWN', Ref, _, _, through_the_link} -> ok end`;
     expect(await attach(evaluate(erl, code))).toMatchObject({ status: 0 });
@@ -324,12 +328,13 @@ eachOtp("the record", ({ erl }) => {
     };
     expect(lines).toMatchObject([
       { event: "spawn" },
-      { event: "call", function: "io:format/1" },
       { ...toProcess, event: "link" },
+      { event: "call", function: "io:format/1" },
       { ...toProcess, event: "unlink" },
       { ...toProcess, event: "group_leader", text: expect.stringMatching(/^#Pid</) },
       { event: "message", to: "some_name", text: "{io_reply, hidden, ok}" },
       { ...toProcess, event: "message" },
+      { event: "call", function: "erlang:node/0" },
       { ...toProcess, event: "link" },
       { ...toProcess, event: "exit", link: true, text: "through_the_link" },
       { event: "detached", reason: "left" },

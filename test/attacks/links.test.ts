@@ -19,9 +19,11 @@ const KINDS: Readonly<Record<string, ArenaOptions>> = {
 
 eachArena(KINDS, (arena) => {
   it("the process that made a link learns when the other one ends, and why", async () => {
+    // The linked process sends the message itself, because that of another process could overtake the link.
     const reason = await attacker(
       arena(),
-      `W1 = gen_server:call(${ORDERS}, {spawn_worker}), L1 = isthmus_probe:linked(W1), W1 ! {stop, {true_reason, 1}},
+      `W1 = gen_server:call(${ORDERS}, {spawn_worker}), L1 = isthmus_probe:linked(W1),
+       isthmus_probe:run(L1, fun() -> W1 ! {stop, {true_reason, 1}} end),
        [{'EXIT', W1, Why}] = isthmus_probe:collected(L1, 1, 10000), Why`,
     );
     expect(reason).toBe("{true_reason,1}");

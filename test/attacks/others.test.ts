@@ -35,11 +35,12 @@ eachArena(KINDS, (arena) => {
 
   /**
    * A process of another node of the attacker's cluster, and one of the target that it is linked to and
-   * monitors.
+   * monitors. The holder's call confirms that the link and the monitor have arrived.
    */
   const couple = async (): Promise<{ peer: RawPeer; holder: Buffer; held: Buffer; monitor: Buffer }> => {
     await attacker(`(fun() -> Held = gen_server:call(${ORDERS}, {spawn_worker}), Holder = isthmus_probe:linked(Held),
       M = isthmus_probe:run(Holder, fun() -> monitor(process, Held) end),
+      2 = isthmus_probe:run(Holder, fun() -> gen_server:call(${ORDERS}, {add, 1, 1}) end),
       catch unregister(holder), register(holder, Holder),
       gen_server:cast(${ORDERS}, {note, {Holder, Held, M}}) end)()`);
     const peer = await arena().raw();

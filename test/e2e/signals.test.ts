@@ -25,6 +25,8 @@ describe.each([
   const near = (code: string) => clusters[here].eval(code);
   const far = (code: string) => clusters[there].eval(code);
   const orders = `{orders, ${BRIDGE}}`;
+  const deadWorker = `(fun(Pid) -> Ref = erlang:monitor(process, Pid), Pid ! {stop, normal},
+    receive {'DOWN', Ref, process, Pid, normal} -> Pid end end)(gen_server:call(${orders}, {spawn_worker}))`;
 
   it("gen_server:call gets its answer", async () => {
     expect(await near(`gen_server:call(${orders}, {add, 20, 22})`)).toBe("42");
@@ -97,7 +99,7 @@ describe.each([
       ),
     ).toBe(`{{missing,${BRIDGE}},noproc}`);
     expect(
-      await near(`Gone = gen_server:call(${orders}, {spawn_worker}), Gone ! {stop, normal}, timer:sleep(100),
+      await near(`Gone = ${deadWorker},
         R3 = erlang:monitor(process, Gone), receive {'DOWN', R3, process, Gone, Y3} -> Y3 after 5000 -> nothing end`),
     ).toBe("noproc");
   });
@@ -124,7 +126,7 @@ describe.each([
         receive {'DOWN', R7, process, W7, Why7} -> Why7 after 5000 -> nothing end`),
     ).toBe("killed");
     expect(
-      await near(`W8 = gen_server:call(${orders}, {spawn_worker}), W8 ! {stop, normal}, timer:sleep(100), link(W8),
+      await near(`W8 = ${deadWorker}, link(W8),
         receive {'EXIT', W8, Why8} -> Why8 after 5000 -> nothing end`),
     ).toBe("noproc");
     await until(() => clusters.bridge.status().relations === 0, "no relation is left");

@@ -78,7 +78,9 @@ describe.each(
   });
 
   it("a link ends both processes", async () => {
-    const code = `W = spawn(${B1}, timer, sleep, [infinity]), M3 = monitor(process, W), spawn(fun() -> link(W), exit(boom) end), receive {'DOWN', M3, _, _, R3} -> R3 after 5000 -> lost end`;
+    // The call confirms the monitor, which the signals of another process could otherwise overtake.
+    const code = `W = spawn(${B1}, timer, sleep, [infinity]), M3 = monitor(process, W), erpc:call(${B1}, erlang, node, []),
+      spawn(fun() -> link(W), exit(boom) end), receive {'DOWN', M3, _, _, R3} -> R3 after 5000 -> lost end`;
     expect(await clusters.a.eval(code)).toBe("boom");
   });
 
