@@ -74,6 +74,8 @@ describe.each(
         await near(`W4 = gen_server:call(${ORDERS}, spawn_worker), R4 = erlang:monitor(process, W4), erlang:demonitor(R4),
           W4 ! {stop, x}, receive M4 -> M4 after 300 -> nothing end`),
       ).toBe("nothing");
+      // On a busy machine, the worker may not have exited yet.
+      await near("Exited = erlang:monitor(process, W4), receive {'DOWN', Exited, process, W4, _} -> ok end");
       expect(
         await near(`R5 = erlang:monitor(process, W4),
           receive {'DOWN', R5, process, W4, Y5} -> Y5 after 5000 -> nothing end`),
