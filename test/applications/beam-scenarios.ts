@@ -41,7 +41,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     title: "a link that ends theirs",
-    // The call confirms the monitor, which the signals of another process could otherwise overtake.
+    // The call makes sure that the monitor arrives before the new process's link and exit signal.
     code: worker(
       `R = monitor(process, W), gen_server:call({orders, N}, whoami), spawn(fun() -> link(W), exit(boom) end), ${down}`,
     ),

@@ -305,8 +305,8 @@ eachOtp("the record", ({ erl }) => {
 
   it("has links, their exit signals, group leaders, and io replies that nobody has asked for", async () => {
     const before = record().length;
-    // Each call confirms the signals before it. Otherwise the unlink could cancel a link that still waits,
-    // and the new process could overtake the monitor.
+    // The first call makes sure that the link has arrived, because an unlink cancels a link that is still
+    // queued. The second call makes sure that the monitor arrives before the new process's signals.
     const code = `P = spawn(N, timer, sleep, [infinity]),
       link(P),
       erpc:call(N, io, format, ["printed~n"]),

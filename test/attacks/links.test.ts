@@ -19,7 +19,7 @@ const KINDS: Readonly<Record<string, ArenaOptions>> = {
 
 eachArena(KINDS, (arena) => {
   it("the process that made a link learns when the other one ends, and why", async () => {
-    // The linked process sends the message itself, because that of another process could overtake the link.
+    // The linked process stops the worker itself. A message from another process could overtake the link.
     const reason = await attacker(
       arena(),
       `W1 = gen_server:call(${ORDERS}, {spawn_worker}), L1 = isthmus_probe:linked(W1),

@@ -35,7 +35,7 @@ eachArena(KINDS, (arena) => {
 
   /**
    * A process of another node of the attacker's cluster, and one of the target that it is linked to and
-   * monitors. The holder's call confirms that the link and the monitor have arrived.
+   * monitors. The holder makes a call, whose reply shows that its link and monitor have arrived.
    */
   const couple = async (): Promise<{ peer: RawPeer; holder: Buffer; held: Buffer; monitor: Buffer }> => {
     await attacker(`(fun() -> Held = gen_server:call(${ORDERS}, {spawn_worker}), Holder = isthmus_probe:linked(Held),

@@ -118,7 +118,7 @@ async function expectEverywhere(name: string, named: RegExp): Promise<void> {
 
   await expect.poll(() => page.locator("#state").textContent(), SOON).not.toBe("Ready");
   expect(await page.title()).toMatch(/^(Outage|Ready, with problems)/);
-  // The first denials are only a notice, and `top` can be one refresh behind the console.
+  // `top` can be one refresh behind the console, so it may not show the problem yet.
   await expect.poll(() => top.rows()[0], SOON).toMatch(/OUTAGE|with problems/);
   expect(top.rows().length).toBeLessThanOrEqual(ROWS);
   await inspect(name);

@@ -78,7 +78,7 @@ describe.each(
   });
 
   it("a link ends both processes", async () => {
-    // The call confirms the monitor, which the signals of another process could otherwise overtake.
+    // The call makes sure that the monitor arrives before the new process's link and exit signal.
     const code = `W = spawn(${B1}, timer, sleep, [infinity]), M3 = monitor(process, W), erpc:call(${B1}, erlang, node, []),
       spawn(fun() -> link(W), exit(boom) end), receive {'DOWN', M3, _, _, R3} -> R3 after 5000 -> lost end`;
     expect(await clusters.a.eval(code)).toBe("boom");

@@ -55,8 +55,9 @@ async function stopBridge(name: string): Promise<void> {
 }
 
 /**
- * A state that passes in a moment must not be stretched to minutes, so every scrape waits for it to pass. For
- * example, a bridge that loses a cluster is unready until it has read that the other bridge has lost it too.
+ * Scrapes a bridge once it is ready and counts the running nodes and bridges correctly. Each scrape stands
+ * for a minute, so a brief lapse would look like an outage. For example, a bridge that loses a cluster is
+ * unready until it learns that the other bridge has lost that cluster too.
  */
 function settledScrape(bridge: RunningBridge): Promise<Scrape> {
   const running = { shop: nodesOf("shop").length, billing: nodesOf("billing").length, bridges: bridges.size };

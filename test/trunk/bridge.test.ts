@@ -95,8 +95,8 @@ describe.each(
         await near(`W8 = gen_server:call(${ORDERS}, spawn_worker), R8 = erlang:monitor(process, W8), exit(W8, kill),
           receive {'DOWN', R8, process, W8, Y8} -> Y8 after 5000 -> nothing end`),
       ).toBe("killed");
-      // The end of the near process reaches the remote one. The second call confirms the monitor, which the
-      // signals of another process could otherwise overtake.
+      // The end of the near process reaches the remote one. The second call makes sure that the monitor
+      // arrives before the new process's link and exit signal.
       expect(
         await near(`W9 = gen_server:call(${ORDERS}, spawn_worker), R9 = erlang:monitor(process, W9), gen_server:call(${ORDERS}, whoami),
           spawn(fun() -> link(W9), exit(together) end), receive {'DOWN', R9, process, W9, Y9} -> Y9 after 5000 -> nothing end`),
