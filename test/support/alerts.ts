@@ -3,7 +3,10 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { expect } from "vitest";
+import { isNightly } from "./nightly.ts";
 import { root } from "./pages.ts";
+import { type InputSeries, ownLabels, SCRAPERS, type Scraper } from "./scrapers.ts";
 
 /** The value of each series of one bridge. */
 export type Scrape = ReadonlyMap<string, number>;
@@ -46,13 +49,33 @@ export function repeated(before: Scrape, after: Scrape, { bridges = 3, minutes =
   );
 }
 
-/** The sorted names of the alerts that fire at any time, or from the given minute on. */
+/**
+ * The sorted names of the alerts that fire at any time, or from the given minute on. At night, it also
+ * checks that the labels that scrapers add make no difference.
+ */
 export function firedAlerts(pool: readonly Recording[], from = 0): string[] {
   const minutes = pool[0]!.length - 1;
-  const expr = `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${minutes - from}m]))`;
-  return evaluate(pool, expr, [minutes])
-    .map(({ labels }) => labels["alertname"]!)
-    .sort();
+  const expr = `last_over_time(ALERTS{alertstate="firing"}[${minutes - from}m])`;
+  const fired = (isNightly ? replayAlerts : query)({ series: pool.flatMap(seriesOf) }, expr, [minutes]);
+  return [...new Set(fired.map(({ labels }) => labels["alertname"]!))].sort();
+}
+
+/** What Prometheus has scraped. By default, it has done so once a minute. */
+interface Input {
+  readonly series: readonly InputSeries[];
+  readonly interval?: string;
+}
+
+/** Evaluates a query for alerts, and checks that they say the same behind each kind of scraper. */
+export function replayAlerts(input: Input, expr: string, minutes: readonly number[]): Sample[] {
+  const said = (samples: readonly Sample[]) =>
+    samples.map(({ minute, labels }) => `${minute} ${JSON.stringify(ownLabels(labels))}`).sort();
+  const plain = query(input, expr, minutes);
+  for (const [name, scraper] of Object.entries(SCRAPERS))
+    expect(said(query({ ...input, series: input.series.map(scraper) }, expr, minutes)), name).toEqual(
+      said(plain),
+    );
+  return plain;
 }
 
 export interface Sample {
@@ -62,11 +85,20 @@ export interface Sample {
 }
 
 /** The results of a query at these minutes, or else at each one. */
-export function evaluate(pool: readonly Recording[], expr: string, minutes = [...pool[0]!.keys()]): Sample[] {
+export function evaluate(
+  pool: readonly Recording[],
+  expr: string,
+  minutes = [...pool[0]!.keys()],
+  scraper: Scraper = (series) => series,
+): Sample[] {
+  return query({ series: pool.flatMap(seriesOf).map(scraper) }, expr, minutes);
+}
+
+function query({ series, interval = "1m" }: Input, expr: string, minutes: readonly number[]): Sample[] {
   // promtool can only compare, so we expect nothing and read the results from its complaints.
   const test = {
-    interval: "1m",
-    input_series: pool.flatMap(seriesOf),
+    interval,
+    input_series: series,
     promql_expr_test: minutes.map((minute) => ({ expr, eval_time: `${minute}m`, exp_samples: [] })),
   };
 
@@ -102,7 +134,7 @@ export function periodsOf(samples: readonly Sample[]): { first: number; last: nu
   return periods;
 }
 
-function seriesOf(recording: Recording, bridge: number): { series: string; values: string }[] {
+function seriesOf(recording: Recording, bridge: number): InputSeries[] {
   const names = new Set(recording.flatMap((scrape) => [...scrape.keys()]));
   return Array.from(names, (name) => ({
     series: (name.includes("{") ? name : `${name}{}`).replace("{", `{job="isthmus",instance="${bridge}",`),

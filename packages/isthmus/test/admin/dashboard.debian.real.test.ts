@@ -3,6 +3,8 @@ import { readFileSync } from "node:fs";
 import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { DOWN, evaluate, parseScrape, type Recording, repeated } from "../../../../test/support/alerts.ts";
+import { isNightly } from "../../../../test/support/nightly.ts";
+import { SCRAPERS } from "../../../../test/support/scrapers.ts";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
 import { absent, dialing, NO_RECORDS, type Scene, startScene, WRONG_COOKIE } from "../status/scene.ts";
 
@@ -20,7 +22,11 @@ function shown(title: string, pool: readonly Recording[], legend = ""): number[]
   const { targets } = panels.find((one) => one.title === title);
   const { expr } = targets.find(({ legendFormat }) => legendFormat.includes(legend));
   const query = expr.replaceAll("$instance", ".*").replaceAll("$__rate_interval", "4m");
-  return evaluate(pool, query, [pool[0]!.length - 1]).map(({ value }) => Number(value.toFixed(3)));
+  const [plain, ...labelled] = [undefined, ...(isNightly ? Object.values(SCRAPERS) : [])].map((scraper) =>
+    evaluate(pool, query, [pool[0]!.length - 1], scraper).map(({ value }) => Number(value.toFixed(3))),
+  );
+  for (const values of labelled) expect(values, "with the labels that scrapers add").toEqual(plain);
+  return plain!;
 }
 
 const times = (count: number, run: (at: number) => unknown) =>

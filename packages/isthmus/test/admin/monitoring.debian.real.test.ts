@@ -5,6 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
+import { parse } from "yaml";
+import { evaluate, parseScrape, repeated, replayAlerts } from "../../../../test/support/alerts.ts";
+import { SCRAPERS } from "../../../../test/support/scrapers.ts";
 import { Metrics } from "../../src/admin/metrics.ts";
 import { RUNNING } from "./sample.ts";
 
@@ -12,7 +15,7 @@ const folder = fileURLToPath(new URL("../../monitoring/", import.meta.url));
 const dashboard = JSON.parse(readFileSync(`${folder}grafana.json`, "utf8")) as {
   readonly panels: readonly {
     readonly title: string;
-    readonly targets: readonly { readonly expr: string }[];
+    readonly targets: readonly { readonly expr: string; readonly legendFormat: string }[];
   }[];
 };
 
@@ -44,6 +47,41 @@ it("the alert rules are valid, and fire as their tests expect", () => {
     .join();
   const alerts = readFileSync(`${folder}alerts.yaml`, "utf8").matchAll(/alert: (\w+)/g);
   expect(Array.from(alerts, ([, name]) => name!).filter((name) => !tested.includes(name))).toEqual([]);
+});
+
+it("the rules' tests give the same alerts with the labels that scrapers add", { timeout: 120_000 }, () => {
+  const { tests } = parse(readFileSync(new URL("alerts.test.yaml", import.meta.url), "utf8"));
+  const fired = tests.flatMap(({ input_series: series, interval, alert_rule_test, promql_expr_test }) => {
+    const minutes = (alert_rule_test ?? promql_expr_test).map((one) => Number.parseInt(one.eval_time, 10));
+    return replayAlerts({ series, interval }, 'ALERTS{alertstate="firing"}', [...new Set<number>(minutes)]);
+  });
+  expect(fired.length).toBeGreaterThan(40);
+});
+
+it("the dashboard names BEAM nodes, and not the machines that scrapers add", { timeout: 120_000 }, () => {
+  const own = 'cluster="shop",node="shop1@h"';
+  const scrape = (calls: number) =>
+    parseScrape(
+      [
+        `isthmus_node_calls_in_flight{${own}} 1`,
+        `isthmus_node_silent{${own}} 1`,
+        `isthmus_node_call_failures_total{${own}} ${calls}`,
+        `isthmus_caller_locked_out{${own}} 1`,
+        'isthmus_caller_locked_out{cluster="shop",node="shop2@h"} 0',
+        'isthmus_pool_left_out_node{node="shop1@h"} 1',
+      ].join("\n"),
+    );
+  const pool = repeated(scrape(0), scrape(5), { bridges: 2, minutes: 4 });
+  const queries = dashboard.panels.flatMap(({ targets }) =>
+    targets.filter(({ legendFormat }) => legendFormat.includes("{{node}}")),
+  );
+  expect(queries).toHaveLength(5);
+  for (const scraper of Object.values(SCRAPERS))
+    for (const { expr } of queries) {
+      const query = expr.replaceAll("$instance", ".*").replaceAll("$__rate_interval", "4m");
+      const nodes = evaluate(pool, query, [4], scraper).map(({ labels }) => labels["node"]);
+      expect(nodes, expr).toEqual(["shop1@h"]);
+    }
 });
 
 it("the queries of the dashboard are valid", () => {
