@@ -21,7 +21,7 @@ spec:
           # not /readyz, because a restart does not bring an unreachable cluster back
           livenessProbe: { httpGet: { path: /livez, port: admin }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: admin }, periodSeconds: 5 }
-          resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 512Mi } }
+          resources: { requests: { cpu: 250m, memory: 256Mi }, limits: { memory: 512Mi } }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
