@@ -327,8 +327,8 @@ zone:
       const get = (path: string) =>
         clusters.run("curl", "-sf", `http://${pods[0]!.address}:4390${path}`).catch(String);
       await expect
-        .poll(() => get("/status"), { timeout: 60_000, interval: 300 })
-        .toMatch(/"others":\s*\[[^\]]*isthmus_shop_/);
+        .poll(() => get("/metrics"), { timeout: 60_000, interval: 300 })
+        .toMatch(/^isthmus_pool_bridges\{.*\} 2$/m);
       await expect.poll(() => get("/readyz"), { timeout: 60_000, interval: 300 }).toContain('"ready": true');
       await Promise.all(pool.map((one) => one.stop()));
     });

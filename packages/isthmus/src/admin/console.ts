@@ -36,7 +36,7 @@ export function consoleFile(path: string) {
   const found = Object.hasOwn(FILES, path) ? FILES[path] : undefined;
   if (found === undefined) return undefined;
   const [file, type] = found;
-  const body = readFileSync(new URL(`../../console/${file}`, import.meta.url), "utf8");
+  const body = readFileSync(new URL(`../../console/${file}`, import.meta.url));
   const headers = { "content-security-policy": POLICY, "referrer-policy": "no-referrer" };
   return { status: 200, type, body, headers };
 }
