@@ -29,7 +29,7 @@ export const STRATEGIES_LOG = {
   },
   "consul variable ignored": {
     meaning:
-      "The token, certificate or key file that `variable` names cannot be used, so requests to Consul are sent without it.",
+      "The token, certificate or key file that `variable` names cannot be used, so requests to Consul are sent without that file's content.",
     advice: "Correct the file as `reason` says. If Consul does not need it, unset the variable.",
   },
   "deregistration failed": {
@@ -97,7 +97,8 @@ export const STRATEGIES_LOG = {
   },
   "heartbeat not sent": {
     meaning: "A heartbeat could not be sent, so other nodes may conclude that this node has stopped.",
-    advice: "For `gossip` and `authenticated-gossip`, check the network. For `postgres`, check the database.",
+    advice:
+      "Check the network. The strategy `postgres` logs this only at the level debug, and reports a lost connection as `discovery failed`.",
   },
   "heartbeats sent again": {
     meaning: "Heartbeats are being sent again after an earlier failure.",

@@ -1,5 +1,6 @@
 import { defineStrategy, epmd, option, type Strategy, type StrategyContext } from "@isthmus/strategies";
 import { IsthmusError } from "@isthmus/wire";
+import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { type Cluster, type ClusterOptions, startCluster } from "../src/cluster/cluster.ts";
@@ -393,4 +394,31 @@ describe("a strategy that fails to start", () => {
     await settled();
     expect(Flaky.made).toBe(1);
   });
+});
+
+it.each([
+  ["a new token", { token: "new" }, true],
+  ["a new password in its URL", { url: "https://me:new@one/nodes?token=new" }, true],
+  ["another URL", { url: "https://me:old@two/nodes?token=old" }, false],
+  ["another service", { service: "billing" }, false],
+])("a draining node stays connected only if the source is the same, with %s", async (_, change, stays) => {
+  const secret = { ...v.string(), secret: true };
+  let running = new FakeStrategy();
+  const strategy = defineStrategy({
+    name: "registry",
+    options: { service: v.string(), token: secret, url: secret },
+    create: () => (running = new FakeStrategy()),
+  });
+  const config = { service: "shop", token: "old", url: "https://me:old@one/nodes?token=old" };
+  const cluster = await start({ shop: { strategy, config, removal: "when_lost" } });
+  running.report({ ok: true, nodes: ["a@h", "b@h"] });
+  await settled();
+  await connectAll();
+  running.report({ ok: true, nodes: ["a@h"] });
+
+  await cluster.replace("shop", { strategy, config: { ...config, ...change }, removal: "when_lost" });
+  await settled();
+  running.report({ ok: true, nodes: ["a@h"] });
+  await settled();
+  expect(cluster.status().connected).toEqual(stays ? ["a@h", "b@h"] : ["a@h"]);
 });

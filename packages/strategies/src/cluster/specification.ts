@@ -10,6 +10,7 @@ import type { ClusterHooks, Strategy } from "../strategy.ts";
 import { type RemovalOptions, removalRules } from "../topology.ts";
 import { GUARD_OPTIONS, REMOVAL_OPTIONS } from "./removal-options.ts";
 import type { TopologySettings } from "./running-topology.ts";
+import { sourceOf } from "./source.ts";
 
 /**
  * One topology, in the same shape as in libcluster. In configuration files, keys may also be written in
@@ -70,9 +71,11 @@ export async function readTopology(
   const { cookies } = hooks ?? defaults.hooks;
   const create = async (): Promise<Strategy> => withCookies(await source.create(), cookies);
   const guard = given.guard && readOptions(`guard of ${what}`, GUARD_OPTIONS, given.guard);
+  const factory = await factoryOf(strategy);
   const settings = {
     strategy: await create(),
-    strategyName: await nameOf(strategy),
+    strategyName: factory?.strategyName,
+    source: factory && sourceOf(factory, config),
     recreate: source.repeatable ? create : undefined,
     rules: removalRules({ compat: given.compat, ...withoutUndefined({ removal, guard }) }),
     compat: given.compat,
@@ -80,9 +83,9 @@ export async function readTopology(
   return { settings, hooks };
 }
 
-async function nameOf(strategy: TopologySpecification["strategy"]): Promise<string | undefined> {
-  if (typeof strategy === "string") return (await loadStrategy(strategy)).strategyName;
-  return "strategyName" in strategy ? strategy.strategyName : undefined;
+async function factoryOf(strategy: TopologySpecification["strategy"]): Promise<StrategyFactory | undefined> {
+  if (typeof strategy === "string") return loadStrategy(strategy);
+  return "strategyName" in strategy ? strategy : undefined;
 }
 
 interface StrategySource {

@@ -61,6 +61,8 @@ export interface LookupAnswer {
   readonly endpoints?: Endpoints;
   /** The response's `X-Consul-Index`, or undefined if the next query cannot block. */
   readonly index: string | undefined;
+  /** Whether Consul has left out instances that the token may not read. */
+  readonly isFiltered: boolean;
 }
 
 /**
@@ -73,10 +75,13 @@ export function queryTimeoutMs(waitMs: number): number {
 
 /** @throws IsthmusError `HTTP_FAILED`, `HTTP_STATUS`, `HTTP_BODY_INVALID` */
 export async function lookUp(lookup: ConsulLookup, round: LookupRound): Promise<LookupAnswer> {
-  const { instances, index } =
-    lookup.using === "agent" ? await askAgent(lookup, round) : await askServers(lookup, round);
+  const {
+    instances,
+    index,
+    isFiltered = false,
+  } = lookup.using === "agent" ? await askAgent(lookup, round) : await askServers(lookup, round);
   const hosts = instances.map((one) => ({ host: hostOf(lookup, one, round.compat), port: one.port }));
-  return { ...nodesOf(hosts, lookup.nodeBasename ?? round.basename, round.usePort), index };
+  return { ...nodesOf(hosts, lookup.nodeBasename ?? round.basename, round.usePort), index, isFiltered };
 }
 
 function hostOf(lookup: ConsulLookup, instance: ConsulInstance, compat: boolean): string | undefined {
@@ -89,6 +94,7 @@ function hostOf(lookup: ConsulLookup, instance: ConsulInstance, compat: boolean)
 interface Found {
   readonly instances: readonly ConsulInstance[];
   readonly index: string | undefined;
+  readonly isFiltered?: boolean;
 }
 
 async function askServers(
@@ -113,6 +119,7 @@ async function askServers(
     instances: using === "health" ? healthInstances(value) : catalogInstances(value),
     // Ignore an index of 0, because Consul does not block a query with that index.
     index: typeof next === "string" && /^[1-9]\d{0,19}$/.test(next) ? next : undefined,
+    isFiltered: headers["x-consul-results-filtered-by-acls"] === "true",
   };
 }
 

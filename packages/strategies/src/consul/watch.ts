@@ -51,11 +51,15 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
     // may never reach the old index again.
     index = undefined;
     hurry = new AbortController();
-    const { index: next, ...found } = await (from === undefined ? ask(from, signal) : wait(from, signal));
+    const answer = await (from === undefined ? ask(from, signal) : wait(from, signal));
+    const { index: next, isFiltered, ...found } = answer;
     const { nodes } = found;
     const wentBack = from !== undefined && next !== undefined && BigInt(next) < BigInt(from);
     if (waitMs > 0 && !wentBack) index = next;
-    if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup.using, wanted);
+    if (nodes.length === 0 && !emptyIsValid && !compat) {
+      if (isFiltered) throw hidden(wanted);
+      if (known > 0) throw emptied(lookup.using, wanted);
+    }
     known = nodes.length;
     const waits = next !== undefined && (from !== next || clock.now() - startedAt >= waitMs / 2);
     return waitMs > 0 && waits ? { ...found, nextMs: MIN_QUERY_GAP_MS } : found;
@@ -82,4 +86,9 @@ function emptied(using: string, which: string): Error {
     `Consul's ${using} API no longer lists any instance of ${which}. ` +
     "Check that the token has service:read and node:read, or set empty_is_valid if the service may have no instances.";
   return strategiesError("DISCOVERY_FAILED", message, { context: { using, service: which, empty: true } });
+}
+
+function hidden(service: string): Error {
+  const message = `Consul's ACLs hide every instance of ${service}. Give the token service:read and node:read.`;
+  return strategiesError("DISCOVERY_FAILED", message, { context: { service } });
 }

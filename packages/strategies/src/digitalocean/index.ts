@@ -30,8 +30,8 @@ const OPTIONS = {
   tagName: about("Use only droplets with this tag.", v.optional(text)),
   name: about("Use only droplets with this name.", v.optional(text)),
   network: about(
-    "The address to use in node names: `private` or `public`.",
-    v.optional(oneOf(["private", "public"]), "private"),
+    "The address to use in node names: `private` or `public`. Default: `private`, or `public` with `ipv6`.",
+    v.optional(oneOf(["private", "public"])),
   ),
   ipv6: about(
     "Set to `true` to use the IPv6 address. A droplet's IPv6 address is always public.",
@@ -73,6 +73,14 @@ export const digitalocean = defineStrategy({
         "The digitalocean strategy cannot use both tag_name and name. Remove one of them.",
       );
     }
+    const { ipv6, network = ipv6 ? "public" : "private" } = options;
+    if (ipv6 && network === "private") {
+      throw optionInvalid(
+        "digitalocean",
+        "network",
+        "A droplet has no private IPv6 address. Remove ipv6, or set network to public.",
+      );
+    }
     if (nodeBasename !== undefined) nodeName(nodeBasename, "127.0.0.1");
     return pollingStrategy(({ compat, logger }) => {
       const { healthCheck } = options;
@@ -82,7 +90,7 @@ export const digitalocean = defineStrategy({
         timeoutMs: ROUND_TIMEOUT_MS,
         wanted: tagName ?? name ?? "all droplets",
         async discover(signal) {
-          const running = await listDroplets({ ...options, timeoutMs }, signal);
+          const running = await listDroplets({ ...options, network, timeoutMs }, signal);
           const droplets = (await checks?.healthy(running, signal)) ?? running;
           const nodes = droplets.flatMap(({ name: droplet, address }) => {
             if (address !== undefined) return nodeNames(nodeBasename ?? droplet, [address], logger);

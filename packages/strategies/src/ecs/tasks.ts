@@ -21,6 +21,10 @@ export const TASK_OPTIONS = {
     { aliases: ["service_name", "ecs_servicename"] },
   ),
   ...AWS_OPTIONS,
+  region: about(
+    "The AWS region. Default: the region in the ARN of `cluster` or of this task, then `AWS_REGION`, then `AWS_DEFAULT_REGION`, then the AWS profile's region.",
+    v.optional(text),
+  ),
   metadataEndpoint: about(
     "The URL of the task metadata endpoint. Default: `ECS_CONTAINER_METADATA_URI_V4`.",
     v.optional(httpUrl()),

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { optionInvalid, strategiesError } from "../errors.ts";
 import { httpJson, urlAt } from "../http/http-client.ts";
-import { readTls, TLS_OPTIONS } from "../http/tls-files.ts";
+import { readTls } from "../http/tls-files.ts";
 import type { OptionsOf } from "../options.ts";
-import { about, parsed, text } from "../schemas.ts";
+import { about, filePath, parsed, text } from "../schemas.ts";
 import { requiredFile } from "../text-file.ts";
 
 export const ACCESS_OPTIONS = {
@@ -25,7 +25,22 @@ export const ACCESS_OPTIONS = {
     v.optional(parsed("a string", (value) => (typeof value === "string" ? value : undefined))),
     { secret: true },
   ),
-  ...TLS_OPTIONS,
+  caFile: about(
+    "A PEM file with the CA certificates to trust instead of the system's. Default: `NOMAD_CACERT`, or the files in `NOMAD_CAPATH`. Without this option, `NOMAD_SKIP_VERIFY=true` turns verification off.",
+    v.optional(filePath),
+  ),
+  certFile: about(
+    "A PEM file with a client certificate. Default: `NOMAD_CLIENT_CERT`.",
+    v.optional(filePath),
+  ),
+  keyFile: about(
+    "A PEM file with the client certificate's private key. Default: `NOMAD_CLIENT_KEY`.",
+    v.optional(filePath),
+  ),
+  tlsServerName: about(
+    "The name that the server's certificate must have. Default: `NOMAD_TLS_SERVER_NAME`, or the host in the URL.",
+    v.optional(text),
+  ),
 };
 
 type Options = OptionsOf<typeof ACCESS_OPTIONS>;

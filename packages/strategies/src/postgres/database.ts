@@ -24,10 +24,11 @@ type Part = "host" | "port" | "user" | "password" | "database";
 /**
  * Builds the configuration for the npm package `pg`. If `pg` is given a URL, it ignores the other settings,
  * even for parts that the URL omits. This function therefore copies those settings into the URL.
- * @param ignored called for each setting that conflicts with the URL
+ * @param ignored called for each setting that conflicts with the URL, which then wins. Without this function,
+ * the setting wins.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
-export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) => void): object {
+export function databaseConfig(options: DatabaseOptions, ignored?: (part: Part) => void): object {
   const { url, ssl, ...others } = options;
   const given = Object.entries(others).filter(([, value]) => value !== undefined) as [
     Part,
@@ -42,9 +43,10 @@ export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) =
   const address = parseAddress(text);
   for (const [part, value] of given) {
     const found = partOf(address, part);
-    if (found === "" && part === "database") address.pathname = `/${encodeURIComponent(value)}`;
-    else if (found === "") address.searchParams.set(part, String(value));
-    else if (found !== String(value)) ignored(part);
+    if (found === String(value)) continue;
+    if (found !== "" && ignored !== undefined) ignored(part);
+    else if (part === "database") address.pathname = `/${encodeURIComponent(value)}`;
+    else address.searchParams.set(part, String(value));
   }
   if (ssl === undefined) return { connectionString: address.href };
   const read = tlsOf(address, ssl);

@@ -91,7 +91,13 @@ it("does not skip an unusable key_file", async () => {
 
 it.each([
   ["the file", {}, {}, "from-file"],
-  ["CONSUL_HTTP_TOKEN", { CONSUL_HTTP_TOKEN: "from-variable" }, {}, "from-variable"],
+  ["the file, beside CONSUL_HTTP_TOKEN", { CONSUL_HTTP_TOKEN: "from-variable" }, {}, "from-file"],
+  [
+    "CONSUL_HTTP_TOKEN",
+    { CONSUL_HTTP_TOKEN: "from-variable", CONSUL_HTTP_TOKEN_FILE: "" },
+    {},
+    "from-variable",
+  ],
   ["access_token", { CONSUL_HTTP_TOKEN: "from-variable" }, { accessToken: "from-option" }, "from-option"],
 ])("sends the token of %s, if nothing comes before it", async (_, env, options, token) => {
   const baseUrl = `https://127.0.0.1:${lenientServer.address().port}`;

@@ -88,6 +88,19 @@ describe("requests", () => {
     expect(fake.seen[0]!.token).toBe("from-env");
   });
 
+  it.each([
+    ["", "true", undefined, "https://localhost:8500"],
+    ["http://consul:8501", "true", undefined, "https://consul:8501"],
+    ["consul:8501", "t", undefined, "https://consul:8501"],
+    ["https://consul:8501", "false", undefined, "https://consul:8501"],
+    ["http://consul:8500", "", undefined, "http://consul:8500"],
+    ["consul:8501", "true", "http://own:8500", "http://own:8500"],
+  ])("go where Consul's tools go for the address %j and CONSUL_HTTP_SSL=%s", (address, ssl, baseUrl, url) => {
+    vi.stubEnv("CONSUL_HTTP_ADDR", address);
+    vi.stubEnv("CONSUL_HTTP_SSL", ssl);
+    expect(access({ baseUrl } as SourceOptions, new VariableFiles()).baseUrl).toBe(url);
+  });
+
   it("use our own basename by default", async () => {
     fake.respond = () => ({ body: entries("10.0.0.2") });
     const { reports, reported } = start({ nodeBasename: undefined });
@@ -290,6 +303,17 @@ describe("an empty answer after others", () => {
     await asked(3);
     expect(fake.seen[2]!.query["index"]).toBe("8");
   });
+
+  it.each([true, false])(
+    "is a failure at the start only if ACLs have filtered it (%s)",
+    async (isFiltered) => {
+      fake.respond = () => ({ body: [], isFiltered });
+      const { reports, reported } = start();
+      await reported(1);
+      const error = { message: expect.stringContaining("ACLs hide every instance of shop") };
+      expect(reports[0]).toMatchObject(isFiltered ? { ok: false, error } : nodes());
+    },
+  );
 
   it.each([
     [{ emptyIsValid: true }, false],

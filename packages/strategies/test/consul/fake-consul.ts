@@ -17,6 +17,8 @@ export interface FakeAnswer {
   readonly status?: number;
   /** `X-Consul-Index`. */
   readonly index?: number | string;
+  /** `X-Consul-Results-Filtered-By-ACLs`. */
+  readonly isFiltered?: boolean;
   readonly body?: unknown;
 }
 
@@ -89,7 +91,8 @@ async function read(request: IncomingMessage): Promise<SeenRequest> {
   };
 }
 
-function give(response: ServerResponse, { status = 200, index, body }: FakeAnswer): void {
+function give(response: ServerResponse, { status = 200, index, isFiltered, body }: FakeAnswer): void {
+  if (isFiltered) response.setHeader("x-consul-results-filtered-by-acls", "true");
   if (index !== undefined) response.setHeader("x-consul-index", index);
   response.writeHead(status, { "content-type": "application/json" });
   response.end(typeof body === "string" ? body : JSON.stringify(body ?? null));

@@ -57,6 +57,13 @@ describe("an address and options beside it", () => {
   });
 });
 
+it.each(["postgres://u:old@db/d", "postgres://u@db/d?password=old", "postgres://u:old@/d?host=/run"])(
+  "the strategy's password wins over that of %s",
+  (url) => {
+    expect(new pg.Client(databaseConfig({ url, password: "n&w p%" })).password).toBe("n&w p%");
+  },
+);
+
 describe("encryption", () => {
   const url = "postgres://u@db/d";
   it.each([
