@@ -45,7 +45,7 @@ export function* conflicts(
 }
 
 function hasVariable(value: unknown): boolean {
-  return JSON.stringify(value)?.includes("${") === true;
+  return /(?<!\$)\$\{/.test(JSON.stringify(value) ?? "");
 }
 
 function errorOf(check: () => unknown): IsthmusError | undefined {

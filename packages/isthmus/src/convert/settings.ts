@@ -23,6 +23,8 @@ export interface Settings {
   readonly others: readonly (readonly [condition: string, topologies: Term])[];
   /** The version of libcluster, if it is known. */
   readonly version: string | undefined;
+  /** Whether the values come from a running node, so that none of them refers to a variable. */
+  readonly isFinal?: boolean;
 }
 
 /** The .exs files that make up the interpreter, in load order. The last file is the entry point. */
@@ -136,6 +138,7 @@ export function ask(name: string, access: NodeAccess): Promise<Settings> {
       options: await call("application", "get_all_env", [atom("libcluster")]),
       notes: ["These values come from a running node, so they may include secrets."],
       others: [],
+      isFinal: true,
       version: version instanceof Tuple ? Buffer.from(version.elements[1] as number[]).toString() : undefined,
     };
   });

@@ -119,14 +119,14 @@ defmodule Value do
   def parts(value) when is_list(value), do: Enum.flat_map(value, &parts/1)
   def parts(value), do: [value]
 
-  # Prepares a value for convert.ts, which recognizes an Unknown by the form `#{source}`.
+  # Prepares a value for plain-values.ts, which recognizes an Unknown by the private-use character before it.
   def export(%Unknown{source: source, place: place}) do
     if place, do: Run.note("#{place}: #{source} could not be evaluated.")
-    "\#{#{source}}"
+    "\uE000{#{source}}"
   end
 
   def export(%Names{text: text}), do: text
-  def export(value) when is_function(value), do: "\#{fn}"
+  def export(value) when is_function(value), do: "\uE000{fn}"
   def export(value) when is_map(value), do: :maps.map(fn _, item -> export(item) end, value)
   def export(value) when is_tuple(value), do: value |> Tuple.to_list() |> export() |> List.to_tuple()
   def export(value) when is_list(value), do: Enum.map(value, &export/1)
