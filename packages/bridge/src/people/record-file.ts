@@ -1,6 +1,6 @@
-import { closeSync, constants, fchmodSync, fstatSync, openSync, writeSync } from "node:fs";
+import { closeSync, constants, fchmodSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 
-const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK = 0 } = constants;
+const { O_RDONLY, O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK = 0 } = constants;
 const NEWLINE = 0x0a;
 
 /**
@@ -10,7 +10,7 @@ const NEWLINE = 0x0a;
 export class RecordFile {
   readonly #path: string;
   #file: number | undefined;
-  /** Whether a failed write has left a part of a line in the file. */
+  /** Whether a failed write, perhaps of an earlier bridge, has left a part of a line in the file. */
   #isTorn = false;
 
   constructor(path: string) {
@@ -23,7 +23,11 @@ export class RecordFile {
     // Without O_NONBLOCK, a named pipe that nobody reads would stop the whole bridge.
     const file = openSync(this.#path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, 0o600);
     try {
-      if (fstatSync(file).isFile()) fchmodSync(file, 0o600);
+      const stats = fstatSync(file);
+      if (stats.isFile()) {
+        fchmodSync(file, 0o600);
+        this.#isTorn = stats.size > 0 && byteAt(this.#path, stats.size - 1) !== NEWLINE;
+      }
     } catch (error) {
       closeSync(file);
       throw error;
@@ -34,10 +38,11 @@ export class RecordFile {
 
   /** @throws the file system's error. The next call then opens the file again. */
   append(line: string): void {
+    const file = this.open();
     const bytes = Buffer.from(`${this.#isTorn ? "\n" : ""}${line}\n`);
     try {
       for (let at = 0; at < bytes.length; ) {
-        at += writeSync(this.open(), bytes, at);
+        at += writeSync(file, bytes, at);
         this.#isTorn = bytes[at - 1] !== NEWLINE;
       }
     } catch (error) {
@@ -54,5 +59,16 @@ export class RecordFile {
     } catch {
       // The descriptor is released anyway, and the next write reports a lasting problem.
     }
+  }
+}
+
+function byteAt(path: string, position: number): number | undefined {
+  const file = openSync(path, O_RDONLY | O_NONBLOCK);
+  try {
+    const byte = Buffer.alloc(1);
+    readSync(file, byte, 0, 1, position);
+    return byte[0];
+  } finally {
+    closeSync(file);
   }
 }
