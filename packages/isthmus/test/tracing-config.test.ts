@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { describeConfig } from "../src/cli/describe.ts";
 import { parseConfig } from "../src/config/config.ts";
@@ -79,11 +80,6 @@ it.each([
   ['{ otlp: "http://user:hush#1@c" }', {}, "write them as %25, %23, %2F and %3F"],
   ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a valid HTTP header"],
   ['{ otlp: "http://c?hush", headers: "key=hush" }', {}, "tracing.headers must be a map"],
-  [
-    '{ otlp: "https://c" }',
-    { OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" },
-    "/no/such.pem cannot be read",
-  ],
 ])("refuses %s with %o, and shows no secret", async (text, env, message) => {
   const error = await tracing(text, env).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: "CONFIG_INVALID", message: expect.stringContaining(message) });
@@ -107,6 +103,18 @@ it.each([
   const warnings = config.warnings.map(({ message }) => message).join();
   expect(warnings).toContain(`ignores the environment variable ${name}`);
   expect(warnings).not.toContain("hush");
+});
+
+it.each([
+  ["OTEL_EXPORTER_OTLP_CERTIFICATE", "/no/such.pem"],
+  ["OTEL_EXPORTER_OTLP_TRACES_CLIENT_CERTIFICATE", fileURLToPath(import.meta.url)],
+  ["OTEL_EXPORTER_OTLP_CLIENT_KEY", "hush"],
+])("exports nothing, and warns, if the file in %s is unusable", async (variable, file) => {
+  const { tracing, warnings } = await parse('tracing: { otlp: "https://c" }', { [variable]: file });
+  expect(tracing).toEqual({});
+  const said = warnings.map(({ message }) => message).join();
+  expect(said).toContain(`${variable}, which names a file that`);
+  expect(said).not.toContain("hush");
 });
 
 it("starts with variables that are meant for other programs", async () => {

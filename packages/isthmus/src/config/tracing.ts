@@ -6,9 +6,11 @@
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
 import { collectorProblem, headerProblem } from "@isthmus/bridge/internal";
+import { pemProblem } from "@isthmus/dist-handshake/internal";
 import { about, textOf } from "@isthmus/strategies/internal";
 import * as v from "valibot";
 import { version } from "../version.ts";
+import { readNamedFile } from "./named-file.ts";
 import type { ConfigReader, Sources } from "./reader.ts";
 import { map, mapOf, secret, withoutUndefined } from "./schema-types.ts";
 
@@ -101,10 +103,8 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
       "seems to point to a collector's gRPC port. The bridge sends OTLP over HTTP, for which the usual port is 4318.",
       "grpc_port",
     );
-  const pem = (name: string, what: "authorities" | "certificate" | "private key") =>
-    url.protocol === "https:"
-      ? reader.pem(variables.get(variables.ofExporter(name)), ["tracing"], what)
-      : undefined;
+  const tls = url.protocol === "https:" ? readTls(reader, variables) : {};
+  if (tls === undefined) return undefined;
   const serviceName = given.service_name ?? variables.get("OTEL_SERVICE_NAME");
   return withoutUndefined({
     url: url.href,
@@ -116,12 +116,42 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
     },
     gzip: variables.choice(compression, ["gzip", "none"]) === "gzip",
     timeoutMs: readTimeout(variables, timeout),
-    tls: withoutUndefined({
-      ca: pem("CERTIFICATE", "authorities"),
-      cert: pem("CLIENT_CERTIFICATE", "certificate"),
-      key: pem("CLIENT_KEY", "private key"),
-    }),
+    tls,
   });
+}
+
+const TLS_FILES = [
+  ["ca", "CERTIFICATE", "authorities"],
+  ["cert", "CLIENT_CERTIFICATE", "certificate"],
+  ["key", "CLIENT_KEY", "private key"],
+] as const;
+
+/**
+ * The variables may be meant for another program, so a file that we cannot use does not stop the bridge.
+ * @returns undefined in that case, because spans must not be sent with other TLS settings than the user's
+ */
+function readTls(reader: ConfigReader, variables: Variables): OtlpOptions["tls"] {
+  const tls: { ca?: Buffer; cert?: Buffer; key?: Buffer } = {};
+  for (const [option, setting, what] of TLS_FILES) {
+    const variable = variables.ofExporter(setting);
+    const file = variables.get(variable);
+    if (file === undefined || reader.withoutSecrets) continue;
+
+    const path = reader.path(file);
+    reader.dependsOn(path);
+    const content = reader.attempt(
+      () => readNamedFile(path, { checkPermissions: false }),
+      () => undefined,
+    );
+    const problem =
+      content === undefined
+        ? "cannot be read"
+        : pemProblem(content, what === "private key" ? what : "certificate");
+    if (problem !== undefined)
+      return variables.ignore(variable, `names a file that ${problem}. No spans are exported.`);
+    tls[option] = reader.pem(file, ["tracing"], what)!;
+  }
+  return tls;
 }
 
 function readTimeout(variables: Variables, name: string): number | undefined {
