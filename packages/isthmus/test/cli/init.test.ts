@@ -33,10 +33,30 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
 #   - { from: shop, to: billing, name: ledger, node: billing2@127.0.0.1 } # Billing.Ledger
 `);
   expect(text).toContain('#     nodes: ["billing1@*", "billing2@*"]');
-  expect(text).toContain(`# groups:
+  expect(text).toContain(`
 #   - { from: shop, to: billing, scope: Shop.Groups, groups: ["*"] }
-#   - { from: shop, to: billing, scope: workers, groups: ["*"] }
-#   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub, topics: ["*"] }`);
+#   - { from: shop, to: billing, scope: workers, groups: ["*"] }`);
+  expect(text).toContain(`# groups:
+#   - { from: billing, to: shop, phoenix_pubsub: Billing.PubSub, topics: ["my_topic:*"] } # first add the child {Phoenix.PubSub, name: Billing.PubSub} to shop`);
+});
+
+it("proposes a PubSub that both clusters run without a warning, and uses the ready name that it finds", async () => {
+  const pubSub = {
+    name: "Elixir.Shop.PubSub.Adapter",
+    runs: "Elixir.Phoenix.PubSub.PG2Worker",
+    nodes: NODES,
+  };
+  const ready = { name: "Elixir.Billing.Ready", runs: "isthmus_drain", nodes: NODES };
+  const text = starterConfig([
+    cluster("shop", { nodes: ["shop1@127.0.0.1"], processes: [pubSub] }),
+    cluster("billing", { nodes: NODES, processes: [ready, pubSub] }),
+  ]);
+  expect(text).not.toMatch(/first add|one of these servers/);
+  const uncommented = text.replace(/^# (routes:|groups:| {2})/gm, "$1");
+  const { routes, groups, warnings } = await parseConfig(uncommented, { file: "isthmus.yaml", env: {} });
+  expect(routes.at(-1)).toMatchObject({ to: "billing", ready: "Billing.Ready" });
+  expect(groups).toHaveLength(2);
+  expect(warnings.filter(({ path }) => path[0] === "groups")).toEqual([]);
 });
 
 it("writes the starter's file, once its comment is filled in", () => {

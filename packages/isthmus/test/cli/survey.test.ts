@@ -37,7 +37,9 @@ it("leaves out an Agent, also if a GenServer's module has started it", async () 
   expect(await isProposed("cache", "{'Elixir.Orders', empty, 0}", "gen_server", "handle_call")).toBe(false);
 });
 
-it("leaves out the scope of a running pool", async () => {
+it("leaves out the processes of the Mix package", async () => {
   expect(await isProposed("workers", "{pg, init, 1}", "gen_server")).toBe(true);
   expect(await isProposed("isthmus", "{pg, init, 1}", "gen_server")).toBe(false);
+  const counter = "Elixir.Isthmus.Worker.Cluster";
+  expect(await isProposed(counter, `{'${counter}', init, 1}`, "gen_server", "handle_call")).toBe(false);
 });
