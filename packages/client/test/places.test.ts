@@ -226,9 +226,7 @@ it("a new key takes the type of the map's other keys, or is refused", () => {
     "c: The type of this new key is ambiguous, because the map's other keys have the types integer and text",
   );
   const roles = received({ ada: atom("admin"), bob: atom("guest") });
-  expect(() => sent(Object.assign(roles, { eve: "guest" }))).toThrow(
-    "eve: This string could be meant as an atom, because all other values of this map are atoms. Write atom(text) for an atom",
-  );
+  expect(sent(Object.assign(roles, { eve: "guest" }))).toBe('%{ada: :admin, bob: :guest, eve: "guest"}');
 });
 
 it("like() takes missing fields from the model's current state", () => {

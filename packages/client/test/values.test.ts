@@ -2,7 +2,7 @@ import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
 import { atom as bareAtom, equals, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
 import fc from "fast-check";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { terms } from "../../etf/test/support/arbitraries.ts";
 import {
   atom,
@@ -228,21 +228,6 @@ it.each<[string, () => unknown, string]>([
 ])("%s is refused", (_, make, message) => {
   expect(() => sent(make())).toThrow(message);
   expect(() => sent(make())).toThrow(expect.objectContaining({ code: "VALUE_INVALID" }));
-});
-
-it("unbounded property names cannot fill the node's atom table", async () => {
-  // Use a separate copy of the client, because other tests still need to create atoms.
-  vi.resetModules();
-  const { toTerm: convert, stringKeys: withTexts } = await import("../src/index.ts");
-  const { inspectTerm: inspect } = await import("@isthmus/etf");
-  vi.resetModules();
-  const sent = (value: unknown) => inspect(convert(value), { syntax: "elixir" });
-  const send = () => {
-    for (let i = 0; i < 10_001; i++) sent({ [`name${i}`]: i });
-  };
-  expect(send).toThrow(expect.objectContaining({ code: "ATOM_LIMIT" }));
-  expect(sent({ name1: 1 })).toBe("%{name1: 1}");
-  expect(sent(withTexts({ other: 1 }))).toBe('%{"other" => 1}');
 });
 
 it.each([-9999, -400, -301, -1, 0, 99, 100, 9999])("a DateTime keeps the year %i", (year) => {

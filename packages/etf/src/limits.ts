@@ -36,6 +36,9 @@ export const DEFAULT_TERM_LIMITS: TermLimits = Object.freeze({
   maxInflatedBytes: 64 * 1024 * 1024,
 });
 
+/** The size of the largest integer that OTP 27 and later accept, which is 2^16 - 1 words. */
+export const MAX_BEAM_INTEGER_BYTES: number = (2 ** 16 - 1) * 8;
+
 /** Fills in the default for each missing limit, and checks that every limit is a non-negative integer. */
 export function completeLimits(limits: Partial<TermLimits> | undefined): TermLimits {
   if (limits === undefined || limits === DEFAULT_TERM_LIMITS) return DEFAULT_TERM_LIMITS;

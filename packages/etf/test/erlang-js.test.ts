@@ -142,6 +142,12 @@ describe("the adapter", () => {
     expect(codeOf(() => adapter.toTerm(undefined))).toBe("ETF_CONVERSION");
   });
 
+  it("refuses a character that is no byte, instead of cutting it", () => {
+    expect(adapter.toTerm("é")).toEqual([0xe9]);
+    expect(codeOf(() => adapter.toTerm("5 €"))).toBe("ETF_CONVERSION");
+    expect(codeOf(() => adapter.toTerm(new Erlang.OtpErlangBinary("Ł")))).toBe("ETF_CONVERSION");
+  });
+
   it("can use another atom for null", () => {
     const nil = erlangJs(Erlang, { undefined: "nil" });
     expect(decode(nil.encode(null))).toBe(atom("nil"));
