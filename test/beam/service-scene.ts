@@ -7,16 +7,16 @@ import { BridgeCommands, command, type Started, start } from "../support/bridge-
 import { startElixirBeam } from "../support/elixir-beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
-import { buildReleasedCommand, type Released } from "../support/released-command.ts";
+import { buildReleasedCommand } from "../support/released-command.ts";
 import { root } from "./tools.ts";
 
 const SOURCES = ["beam/src/isthmus_pool.erl", "beam/src/isthmus_drain.erl", "test/beam/service_probe.erl"];
 const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"];
 
-export type Release = "today" | Released;
+export type Release = "today" | "previous";
 
 /**
- * Nodes with the helpers and `service_probe`, and bridges of today's and one earlier release. All of them end
+ * Nodes with the helpers and `service_probe`, and bridges of today's and the previous release. All of them end
  * with the test.
  */
 export class ServiceScene {
@@ -79,7 +79,7 @@ export class ServiceScene {
   }
 
   async bridge(name: string, config: object, release: Release = "today"): Promise<Started> {
-    if (release !== "today") this.#released ??= buildReleasedCommand(this.files.folder, release);
+    if (release !== "today") this.#released ??= buildReleasedCommand(this.files.folder);
     const program = release === "today" ? command : await this.#released!;
     const bridge = start([program, "run", this.configure(name, config)], { BRIDGE: name });
     onTestFinished(() => bridge.kill());

@@ -17,6 +17,8 @@ run(Id, Deed) ->
     act(Deed).
 
 act({echo, Value}) -> Value;
+act({keep, Value}) -> persistent_term:put(kept, Value);
+act(kept) -> persistent_term:get(kept);
 act({sleep, Ms}) -> timer:sleep(Ms);
 act({raise, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack);
 act({signal, Reason}) -> exit(self(), Reason);

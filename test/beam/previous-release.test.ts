@@ -1,0 +1,103 @@
+// Sites, clients and workers can be upgraded one at a time, in any order. upgrade.nightly.test.ts does the
+// same for the bridges of a pool and `Isthmus.Pool`.
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { start } from "../support/bridge-command.ts";
+import { freePort } from "../support/epmd.ts";
+import { requireOtp } from "../support/peers.ts";
+import { buildReleasedClient, releasedSources } from "../support/released-command.ts";
+import { type Release, ServiceScene } from "./service-scene.ts";
+import { root, scratch, shell } from "./tools.ts";
+
+const PLAIN = "service_probe:plain/2";
+
+async function clientOf(release: Release, folder: string): Promise<string> {
+  return release === "today" ? join(root, "packages/client/dist/index.js") : buildReleasedClient(folder);
+}
+
+describe.each([
+  ["today", "previous"],
+  ["previous", "today"],
+] as const)("%s beside %s", (one, other) => {
+  it("two sites call each other, and a proxy pid survives when a site changes its release", async () => {
+    const scene = await ServiceScene.start();
+    const [shop, billing] = await Promise.all([
+      scene.node("shop1", { hasElixir: false }),
+      scene.node("billing1"),
+    ]);
+    const port = await freePort();
+    const site = (own: string, far: string, link: object) => ({
+      pool: undefined,
+      state_file: `${own}.state`,
+      clusters: { [own]: scene.cluster(own), [far]: { site: far } },
+      routes: [
+        { from: own, to: far, function: PLAIN },
+        { from: far, to: own, function: PLAIN, nodes: `${own}*` },
+      ],
+      trunk: { site: own, sites: { [far]: { secret: "the secret of both sites", ...link } } },
+    });
+    const south = site("billing", "shop", {});
+    const listen = { host: "127.0.0.1", port };
+    await scene.bridge("south", { ...south, trunk: { ...south.trunk, listen } }, other);
+    const north = site("shop", "billing", { connect: `ws://127.0.0.1:${port}/trunk` });
+    const first = await scene.bridge("north", north, one);
+
+    const call = (bridge: string, deed: string): string =>
+      `catch erpc:call('${bridge}@127.0.0.1', service_probe, plain, [1, ${deed}], 5000)`;
+    await expect.poll(() => shop.eval(call("north_shop", "{echo, 1}"))).toBe("1");
+    await expect.poll(() => billing.eval(call("south_billing", "{echo, 2}"))).toBe("2");
+
+    // Billing gives the shop the pid of its `init`, and checks what comes back later.
+    const give = call("south_billing", "{keep, whereis(init)}");
+    const isSame = `whereis(init) =:= (${call("south_billing", "kept")})`;
+    expect(await billing.eval(give)).toBe("ok");
+    first.signal("SIGTERM");
+    await first.ended;
+    await scene.bridge("north", north, other);
+    await expect.poll(() => billing.eval(isSame)).toBe("true");
+  });
+
+  it("a client calls through a bridge", async () => {
+    const scene = await ServiceScene.start();
+    await scene.node("billing1");
+    const web = {
+      ...scene.cluster("web"),
+      epmd: { port: scene.epmdPort },
+      discovery: undefined,
+      clients: true,
+      untrusted: true,
+      atoms: ["echo"],
+    };
+    const routes = [{ from: "web", to: "billing", function: PLAIN, nodes: "billing*" }];
+    await scene.bridge("a", { clusters: { web, billing: scene.cluster("billing") }, routes }, other);
+
+    const program = `import { atom, connect, tuple } from "${await clientOf(one, scene.files.folder)}";
+const billing = await connect("a_web@127.0.0.1", { cookie: "cookie_of_web", timeoutMs: 30_000 });
+console.log(await billing.call("service_probe", "plain", [1, tuple(atom("echo"), "grüße")]));
+await billing.call("service_probe", "far", [2, 3]).catch((error) => console.log(error.code));
+await billing.close();`;
+    const client = start([scene.files.write("client.mjs", program)], { ERL_EPMD_PORT: `${scene.epmdPort}` });
+    expect(await client.ended, client.output).toBe(0);
+    expect(client.output).toBe("grüße\nRPC_FAILED\n");
+  });
+
+  it("the Mix package runs a pool of workers, and replaces them", async () => {
+    const home = scratch();
+    const worker = join(other === "today" ? root : releasedSources(home), "beam/lib/isthmus/worker");
+    const script = `cat > worker.mjs <<'END'
+import { serve } from "${await clientOf(one, home)}";
+serve({ pid: () => process.pid, async *count({ args: [last] }) { for (let i = 1; i <= last; i++) yield i; } });
+END
+cat > run.exs <<'END'
+Kernel.ParallelCompiler.require(["${worker}.ex" | Path.wildcard("${worker}/*.ex")], return_diagnostics: true)
+pool = {Isthmus.Worker, name: Pool, command: ["node", "worker.mjs"], pool_size: 1, max_calls: 2}
+{:ok, _} = Supervisor.start_link([pool], strategy: :one_for_one)
+first = Isthmus.Worker.call(Pool, :pid, 60_000)
+IO.inspect(Enum.to_list(Isthmus.Worker.stream(Pool, {:count, 3})), label: "stream")
+Enum.find(Stream.repeatedly(fn -> Isthmus.Worker.call(Pool, :pid, 60_000) end), &(&1 != first))
+IO.puts("replaced")
+END
+elixir run.exs`;
+    expect(await shell(requireOtp(27), home, script)).toMatch(/stream: \[1, 2, 3\].*replaced/s);
+  });
+});
