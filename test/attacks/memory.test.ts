@@ -63,17 +63,30 @@ it.for([
   await callsWork();
 });
 
-it("a reload that does not fit is refused", async () => {
-  commands.write(
-    "north.yaml",
-    `${file}x-rule: &rule { action: deny, pid: true }\npolicy: [${"*rule,".repeat(300_000)}]\n`,
-  );
+const numbered = (count: number, item: (i: number) => string): string =>
+  Array.from({ length: count }, (_, i) => item(i)).join();
+
+it.each([
+  [
+    "the most functions that a file can list",
+    `policy: [{ action: allow, from: shop, to: billing, rpc: [${numbered(29_900, (i) => `m:f${i}/1`)}] }]`,
+    "configuration reloaded",
+  ],
+  ["the most problems that a file can have", `policy: [${numbered(29_900, () => "{}")}]`, "29900 problems"],
+  [
+    "too many rules",
+    `x-rule: &rule { action: deny, pid: true }\npolicy: [${"*rule,".repeat(30_000)}]`,
+    "which is the limit",
+  ],
+])("a reload with %s", async (_, more, outcome) => {
+  const before = bridge.output.length;
+  commands.write("north.yaml", `${file}${more}\n`);
   bridge.signal("SIGHUP");
   await until(
-    () => /configuration (not )?reloaded|out of memory/.test(bridge.output),
+    () => /configuration (not )?reloaded|out of memory/.test(bridge.output.slice(before)),
     "the reload has ended",
     170_000,
   );
-  expect(bridge.output).toContain("is too large for the 256 MiB of heap");
+  expect(bridge.output.slice(before)).toContain(outcome);
   await callsWork();
 });

@@ -1,11 +1,9 @@
-import { readFileSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { decodeText } from "@isthmus/wire/internal";
+import { decodeText, NOT_UTF8, readUserFile } from "@isthmus/wire/internal";
 import { strategiesError } from "./errors.ts";
 
 /** The size limit for every file that a strategy reads. */
 export const MAX_FILE_BYTES = 1024 * 1024;
-const TOO_LARGE = "it is larger than the limit of 1 MiB";
 
 /**
  * Reads a UTF-8 file. Returns undefined if it does not exist.
@@ -19,7 +17,7 @@ export async function readTextFile(path: string): Promise<string | undefined> {
     for (let read = -1; read !== 0 && length < buffer.length; length += read) {
       read = (await file.read(buffer, length, buffer.length - length)).bytesRead;
     }
-    if (length === buffer.length) throw new RangeError(TOO_LARGE);
+    if (length === buffer.length) throw new RangeError("it is larger than the limit of 1 MiB");
     return decoded(buffer.subarray(0, length));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
@@ -40,16 +38,14 @@ export async function readTextFile(path: string): Promise<string | undefined> {
  * @throws Error whose message gives the reason
  */
 export function readTextFileSync(path: string): string {
-  const stats = statSync(path);
-  // Reject devices, because a device such as /dev/zero reports a size of 0 but never ends.
-  if (stats.isCharacterDevice()) throw new TypeError("it is a device, not a file");
-  if (stats.size > MAX_FILE_BYTES) throw new RangeError(TOO_LARGE);
-  return decoded(readFileSync(path));
+  const file = readUserFile(path, { maxBytes: MAX_FILE_BYTES, allowsPipe: true });
+  if ("bytes" in file) return decoded(file.bytes);
+  throw file.cause ?? new RangeError(`it ${file.problem}`);
 }
 
 function decoded(bytes: Buffer): string {
   const text = decodeText(bytes);
-  if (typeof text !== "string") throw new TypeError(`it ${text.problem}, line ${text.line}`);
+  if (text === undefined) throw new TypeError(`it ${NOT_UTF8}`);
   return text;
 }
 

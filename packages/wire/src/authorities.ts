@@ -7,6 +7,7 @@ import { delimiter, join, resolve } from "node:path";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 // A default import would be undefined under Jest, which compiles this file to CommonJS.
 import * as tls from "node:tls";
+import { pemBlocks } from "./pem.ts";
 
 /** Where Debian, Red Hat, SUSE, Alpine and the BSDs keep their bundle. */
 const BUNDLES = [
@@ -17,7 +18,6 @@ const BUNDLES = [
 ];
 const FOLDER = "/etc/ssl/certs";
 const HASHED_NAME = /^[0-9a-f]{8}\.\d+$/;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 /** Client certificates are renewed, so the contexts of old ones must not pile up. */
 const MAX_CONTEXTS = 16;
 
@@ -69,7 +69,7 @@ function readAuthorities(): string[] {
     ...(getCACertificates?.("default") ?? tls.rootCertificates),
     // On Linux, this list has every file of the system's folder.
     ...(process.platform === "linux" ? [] : orNothing(() => getCACertificates?.("system") ?? [])),
-    ...files.flatMap((file) => orNothing(() => readFileSync(file, "latin1").match(CERTIFICATE) ?? [])),
+    ...files.flatMap((file) => orNothing(() => certificatesOf(file))),
   ];
   return [...new Map(all.map((pem) => [pem.replace(/\s/g, ""), pem])).values()];
 }
@@ -80,6 +80,12 @@ function readAuthorities(): string[] {
 export function trustedFiles(folder: string, names: readonly string[]): string[] {
   const trusted = resolve(folder) === FOLDER ? names.filter((name) => HASHED_NAME.test(name)) : names;
   return trusted.map((name) => join(folder, name));
+}
+
+/** This leaves out a `TRUSTED CERTIFICATE`, which may be in the file only to be distrusted. */
+function certificatesOf(file: string): string[] {
+  const blocks = pemBlocks(new TextDecoder().decode(readFileSync(file)));
+  return blocks.filter((block) => block.startsWith("-----BEGIN CERTIFICATE-----"));
 }
 
 /** Each system has only some of the files. */

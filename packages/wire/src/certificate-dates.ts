@@ -1,11 +1,8 @@
 // When our own TLS files stop working. Peers rarely say why they end a connection, so we have to look
 // ourselves.
 
-import { X509Certificate } from "node:crypto";
-
-type Pem = string | Buffer;
-
-const BLOCK = /^-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[^-]+-----END \1-----/gm;
+import type { X509Certificate } from "node:crypto";
+import { type Pem, pemCertificates } from "./pem.ts";
 
 /** When a certificate is valid. */
 export interface Validity {
@@ -98,13 +95,7 @@ export function dayOf(date: Date): string {
 
 /** Like OpenSSL, this skips a block that cannot be read. */
 function certificatesIn(pem: Pem): X509Certificate[] {
-  return [...Buffer.from(pem).toString("latin1").matchAll(BLOCK)].flatMap(([block]) => {
-    try {
-      return [new X509Certificate(block)];
-    } catch {
-      return [];
-    }
-  });
+  return pemCertificates(pem).filter((one) => one !== undefined);
 }
 
 function validityOf({ validFrom, validTo }: X509Certificate): Validity {

@@ -1,5 +1,5 @@
 /**
- * The delays before connecting to a node again. `@isthmus/client` and the discovery strategies both use them.
+ * The delays before connecting to a node or asking a service again, which several packages use.
  */
 import { type BackoffOptions, backoffDelay } from "./clock.ts";
 import type { ObjectShape } from "./option-shapes.ts";
@@ -35,4 +35,15 @@ export function backoffDelays(options: BackoffOptions, random: () => number): Re
     afterLoss: (quickLosses) => (quickLosses <= 1 ? 0 : backoffDelay(quickLosses - 2, options, random())),
     lastingMs: options.maxMs,
   };
+}
+
+/**
+ * The delay in milliseconds that an HTTP `Retry-After` header asks for, or 0. The header has either a number
+ * of seconds or a date.
+ */
+export function retryAfterMs(header: string, maxMs: number): number {
+  // HTTP dates are always in GMT, even in the obsolete format that has no time zone.
+  const until = Date.parse(header.replace(/(?<=:\d\d \d{4})$/, " GMT"));
+  const ms = /^\d+(\.\d+)?$/.test(header) ? Number(header) * 1000 : until - Date.now();
+  return ms > 0 ? Math.min(ms, maxMs) : 0;
 }

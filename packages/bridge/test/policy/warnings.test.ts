@@ -156,12 +156,9 @@ describe("a route", () => {
     [{ priority: -1 }, "error: routes.0.priority must be a whole number"],
     [{ ready: "MyApp.*" }, "error: routes.0.ready must be one locally registered name"],
     [{ name: "{:global, :led*}", as: "ledger" }, "error: routes.0.name must not contain a *"],
-    [{ name: "{:global, :ledger}" }, "warning: routes.0.name is a tuple, but the route lacks the key 'as'"],
-    [{ name: "{:global, ledger}", as: "ledger" }, "warning: routes.0.name is not a valid {:global, name}"],
-    [
-      { name: "{:local, :ledger}", as: "ledger" },
-      "warning: routes.0.name is a tuple, but not {:global, name}",
-    ],
+    [{ name: "{:global, :ledger}" }, "error: routes.0.name is a tuple, but the route lacks the key 'as'"],
+    [{ name: "{:global, ledger}", as: "ledger" }, "error: routes.0.name is not a valid {:global, name}"],
+    [{ name: "{:local, :ledger}", as: "ledger" }, "error: routes.0.name is a tuple, but not {:global, name}"],
   ])("is checked: %j", (change, text) => {
     expect(problemsOf({ routes: [{ ...ORDERS, ...change }] })).toEqual(only(text));
   });

@@ -1,8 +1,9 @@
 // The flags that say how to reach a single node, shared by all the commands that connect to one.
-import { readFileSync } from "node:fs";
 import type { TlsSide } from "@isthmus/dist-handshake";
 import { epmdResolver, fixedPortResolver, type NodeResolver } from "@isthmus/epmd-client";
 import { IsthmusError } from "@isthmus/wire";
+import { readUserFile } from "@isthmus/wire/internal";
+import { decodePem } from "../config/named-file.ts";
 import { type NodeAccess, userCookie } from "../running-node.ts";
 
 export interface AccessOptions {
@@ -43,18 +44,16 @@ export function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: AccessOptions):
   return {
     ca: readPem("--tls-ca", tlsCa),
     ...(tlsCert !== undefined && { cert: readPem("--tls-cert", tlsCert) }),
-    ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey) }),
+    ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey, "private key") }),
     ...(tlsServerName !== undefined && { serverName: tlsServerName }),
     // If the node connects back to us, it needs only the cookie and no client certificate.
     failIfNoPeerCert: false,
   };
 }
 
-function readPem(flag: string, path: string): Buffer {
-  try {
-    return readFileSync(path);
-  } catch (cause) {
-    const message = `The file given to ${flag} cannot be read. Check its path and permissions.`;
-    throw new IsthmusError("TLS_OPTIONS_INVALID", message, { cause });
-  }
+function readPem(flag: string, path: string, kind: "certificate" | "private key" = "certificate"): string {
+  const file = readUserFile(path, { maxBytes: 1024 * 1024, allowsPipe: true });
+  const pem = "bytes" in file ? decodePem(file.bytes, kind) : file;
+  if (typeof pem === "string") return pem;
+  throw new IsthmusError("TLS_OPTIONS_INVALID", `The file given to ${flag} ${pem.problem}.`);
 }

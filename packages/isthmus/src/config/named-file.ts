@@ -1,16 +1,18 @@
 // Reads configuration files, and the certificates and secrets that they name, within size limits.
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
+import { pemProblem } from "@isthmus/dist-handshake/internal";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
-import { decodeText, limitAdvice } from "@isthmus/wire/internal";
+import {
+  decodeText,
+  NOT_UTF8,
+  readUserFile,
+  type UserFile,
+  type UserFileOptions,
+} from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import { configInvalid } from "./problem.ts";
 
 const MIB = 1024 * 1024;
-/** Enough for tens of thousands of routes and rules. */
-const MAX_CONFIG_MIB = 8;
-/** Enough for any certificate bundle or key. */
-const MAX_NAMED_MIB = 1;
-const BYTE_ORDER_MARK = Buffer.from("\ufeff");
+const MAX_CONFIG_BYTES = 8 * MIB;
 
 /**
  * Reads a file that a configuration names, such as a certificate.
@@ -18,21 +20,21 @@ const BYTE_ORDER_MARK = Buffer.from("\ufeff");
  */
 export type ReadNamedFile = (path: string, options: { readonly checkPermissions: boolean }) => Buffer;
 
-/** Reads from the file system. With `checkPermissions`, only the file's owner may have access to it. */
-export const readNamedFile: ReadNamedFile = (path, { checkPermissions }) => {
-  // without O_NONBLOCK, opening a named pipe would wait for a writer
-  const { bytes } = read(path, `The file ${path}`, MAX_NAMED_MIB, constants.O_NONBLOCK, (stats) => {
-    if (!stats.isFile()) throw unreadable(path, `The file ${path} is not a regular file.`);
-    if (checkPermissions && process.platform !== "win32" && (stats.mode & 0o077) !== 0)
-      throw isthmusError(
-        "CONFIG_UNREADABLE",
-        `The file ${path} must be accessible by its owner only. Run: chmod 400 ${path}`,
-        { context: { file: path, mode: `0${(stats.mode & 0o777).toString(8)}` } },
-      );
-  });
-  // remove a byte order mark, which would keep OpenSSL from reading the file
-  return bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? bytes.subarray(3) : bytes;
-};
+/** Reads from the file system. One MiB is enough for any certificate bundle or key. */
+export function readNamedFile(path: string, options: Omit<UserFileOptions, "maxBytes">): Buffer {
+  return read(path, "The file", { ...options, maxBytes: MIB }).bytes;
+}
+
+/** Returns the text of a certificate or key, or the rest of a sentence that says why it cannot be used. */
+export function decodePem(
+  bytes: Buffer,
+  kind: Parameters<typeof pemProblem>[1],
+): string | { problem: string } {
+  const text = decodeText(bytes);
+  if (text === undefined) return { problem: `${NOT_UTF8}, or convert it from DER or PKCS #12 to PEM` };
+  const problem = pemProblem(text, kind);
+  return problem === undefined ? text : { problem };
+}
 
 /**
  * Calls `read`, and adds a second remedy to its error if other users can access a secret's file. Docker and
@@ -50,31 +52,17 @@ export function withMountAdvice<T>(remedy: string, read: () => T): T {
 }
 
 /**
- * Reads a secret that a command was given. It may be a pipe, as in `<(pass show prod)`.
- * @throws IsthmusError `CONFIG_UNREADABLE`
- */
-export function readSecretFile(path: string): Buffer {
-  let isPipe = false;
-  try {
-    isPipe = statSync(path).isFIFO();
-  } catch {
-    // Reading the file fails too, with a better message.
-  }
-  return isPipe
-    ? read(path, `The file ${path}`, MAX_NAMED_MIB, 0).bytes
-    : readNamedFile(path, { checkPermissions: true });
-}
-
-/**
  * Reads the configuration file that a command was given. It may be a pipe.
  * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` if it is not UTF-8
  */
 export function openConfigFile(file: string): { readonly text: string; readonly isPublic: boolean } {
-  const { bytes, stats } = read(file, `The configuration ${file}`, MAX_CONFIG_MIB, 0);
+  const { bytes, isPublic } = read(file, "The configuration", {
+    maxBytes: MAX_CONFIG_BYTES,
+    allowsPipe: true,
+  });
   const text = decodeText(bytes);
-  if (typeof text === "string")
-    return { text, isPublic: process.platform !== "win32" && (stats.mode & 0o004) !== 0 };
-  const found = { line: text.line, column: 1, key: "", message: `The file ${text.problem}.` };
+  if (text !== undefined) return { text, isPublic };
+  const found = { line: 1, column: 1, key: "", message: `The file ${NOT_UTF8}.` };
   throw configInvalid(file, [found], () => undefined);
 }
 
@@ -83,48 +71,14 @@ export function readConfigFile(file: string): string {
   return openConfigFile(file).text;
 }
 
-/** Reads at most `maxMib`. A pipe or a device has no size, so the limit is checked while reading. */
-function read(
-  path: string,
-  subject: string,
-  maxMib: number,
-  flags: number,
-  check?: (stats: Stats) => void,
-): { bytes: Buffer; stats: Stats } {
-  let file: number | undefined;
-  try {
-    file = openSync(path, constants.O_RDONLY | flags);
-    const stats = fstatSync(file);
-    check?.(stats);
-    const chunks: Buffer[] = [];
-    const buffer = Buffer.allocUnsafe(64 * 1024);
-    for (let total = 0, length = 0; total <= maxMib * MIB; total += length) {
-      length = readSync(file, buffer);
-      if (length === 0) return { bytes: Buffer.concat(chunks), stats };
-      chunks.push(Buffer.from(buffer.subarray(0, length)));
-    }
-    throw unreadable(path, `${subject} is larger than the limit of ${maxMib} MiB. Is it the right file?`);
-  } catch (cause) {
-    if (isIsthmusError(cause)) throw cause;
-    throw unreadable(path, `${subject} cannot be read: ${reasonOf(cause)}.`, cause);
-  } finally {
-    if (file !== undefined) closeSync(file);
-  }
-}
+function read(path: string, subject: string, options: UserFileOptions): UserFile {
+  const file = readUserFile(path, options);
+  if ("bytes" in file) return file;
 
-function reasonOf(cause: unknown): string {
-  const { code } = cause as NodeJS.ErrnoException;
-  const advice = limitAdvice(cause);
-  if (advice !== undefined) return `${code}. ${advice.slice(0, -1)}`;
-  return (code === undefined ? undefined : REASONS[code]) ?? String(code ?? cause);
-}
-
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such file",
-  EISDIR: "it is a folder",
-  EACCES: "this user may not read it",
-};
-
-function unreadable(file: string, message: string, cause?: unknown): IsthmusError {
-  return isthmusError("CONFIG_UNREADABLE", message, { context: { file }, cause });
+  const { problem, mode, cause } = file;
+  // A problem with the mode ends in a command, which a full stop would spoil.
+  throw isthmusError("CONFIG_UNREADABLE", `${subject} ${path} ${problem}${mode === undefined ? "." : ""}`, {
+    context: { file: path, ...(mode !== undefined && { mode }) },
+    cause,
+  });
 }

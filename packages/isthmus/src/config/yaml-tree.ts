@@ -2,11 +2,10 @@
 // its position. An alias shares the subtree of its anchor, so building takes linear time. The library's own
 // conversion forgets positions, and searches the whole document for each alias.
 import { isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
-import type { HeapRoom } from "./heap-room.ts";
 import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } from "./yaml-syntax.ts";
 
 /** The most values that a file may have once its aliases are expanded. */
-export const MAX_VALUES = 1_000_000;
+export const MAX_VALUES = 30_000;
 /**
  * A long string counts as several values towards `MAX_VALUES`, one for every `CHARACTERS_PER_VALUE`
  * characters. The reason is that the whole string is processed again for each alias that refers to it.
@@ -45,16 +44,10 @@ export class TreeBuilder {
   readonly spans: Span[] = [];
   readonly duplicates: { readonly at: number; readonly key: string }[] = [];
   readonly #anchors = new Map<string, Tree>();
-  readonly #room: HeapRoom;
   #merged = 0;
-
-  constructor(room: HeapRoom) {
-    this.#room = room;
-  }
 
   /** @throws YamlSyntaxError */
   build(node: unknown, near = 0, isKey = false): Tree {
-    this.#room.step();
     if (!isNode(node)) return { at: near, size: 1, depth: 0, hasForeignTag: false };
     const [at, end] = node.range ?? [near, near];
     if (isAlias(node)) {
@@ -68,8 +61,6 @@ export class TreeBuilder {
     if (scalar !== undefined && !isKey) this.spans.push(scalar);
     const items = isSeq(node) ? node.items.map((item) => this.build(item, at)) : undefined;
     const entries = isMap(node) ? this.#entries(node, at) : undefined;
-    // Free the part of the document that has been converted.
-    if (isSeq(node) || isMap(node)) node.items = [];
     let size = 1 + Math.floor((scalar?.written.length ?? 0) / CHARACTERS_PER_VALUE);
     let depth = 0;
     for (const child of items ?? Array.from(entries?.values() ?? [], ({ value }) => value)) {

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Cookie } from "@isthmus/dist-handshake";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { loadConfig } from "../../src/config/config.ts";
 import { userCookie } from "../../src/running-node.ts";
 import { ownCluster, refusalOf } from "./support.ts";
@@ -70,10 +70,23 @@ it("a cookie file that other users can read is refused, unless check_permissions
   );
 });
 
+it("a systemd credential may be readable by its group, whichever secret it holds", async () => {
+  vi.stubEnv("CREDENTIALS_DIRECTORY", folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  write("secret", "s3cret-of-sixteen-characters\n", 0o440);
+  const lease = "high_availability: { lease: consul, name: a, secret: { file: ../secret } }";
+  const file = write(
+    "etc/credentials.yaml",
+    `clusters:\n  a: { node: a@h, cookie: { file: ../secret } }\n  b: { node: b@h, cookie: "\${B}" }\n${lease}`,
+  );
+  const { availability } = await loadConfig(file, { env: { B: "the-cookie-of-cluster-b" } });
+  expect(availability?.secret()).toBe("s3cret-of-sixteen-characters");
+});
+
 it("a missing cookie file is reported with the other problems", async () => {
   const message = await refusal("{ file: ../none }\n    discovery: { hosts: [a@h] }");
   expect(message).toContain("has 2 problems");
-  expect(message).toMatch(/3:13: clusters\.a\.cookie cannot be used\. .*none .*cannot be opened/);
+  expect(message).toMatch(/3:13: clusters\.a\.cookie cannot be used\. .*none .*there is no such file/);
   expect(message).toContain("  3 |     cookie: { file: ../none }\n");
   expect(message).toContain("4:26: clusters.a.discovery.hosts[0] is the bridge's own name");
 });
@@ -98,7 +111,7 @@ it("the home folder is searched as by OTP", async () => {
   chmodSync(config, 0o604);
   expect(await refusal("{ home: true }", env)).toContain(`chmod 400 ${config}`);
   rmSync(config);
-  expect(await refusal("{ home: true }", env)).toMatch(/home\/\.erlang\.cookie .*cannot be opened/);
+  expect(await refusal("{ home: true }", env)).toMatch(/home\/\.erlang\.cookie .*there is no such file/);
 });
 
 it.each([

@@ -35,10 +35,10 @@ describe("a configuration file", () => {
 
   it("is refused in another encoding, which would change names silently", async () => {
     expect(await refusalOf(load(Buffer.from(TEXT, "latin1")))).toContain(
-      "isthmus.yaml:1:1: The file is not in UTF-8, but probably in Latin-1 or Windows-1252. Save it as UTF-8.",
+      "isthmus.yaml:1:1: The file is not UTF-8 text. Save it as UTF-8.",
     );
     for (const mark of ["", "\ufeff"])
-      expect(await refusalOf(load(Buffer.from(mark + TEXT, "utf16le")))).toContain("is in UTF-16, not UTF-8");
+      expect(await refusalOf(load(Buffer.from(mark + TEXT, "utf16le")))).toContain("Save it as UTF-8");
   });
 
   it("is refused with invisible characters, except in comments", async () => {

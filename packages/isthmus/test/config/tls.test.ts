@@ -59,7 +59,7 @@ describe("TLS of a cluster", () => {
       "clusters.shop.tls.certificate cannot be used. The file",
     ],
     ["{ certificate: text, key: node.key, ca: ca.pem }", "clusters.shop.tls.certificate cannot be used."],
-    ["{ certificate: node.pem, key: node.key, ca: text }", "text is not PEM"],
+    ["{ certificate: node.pem, key: node.key, ca: text }", "text has no certificate in PEM format"],
     [`{ ${ALL}, min_version: TLSv1 }`, "clusters.shop.tls.min_version must be one of TLSv1.2, TLSv1.3."],
     [`{ ${ALL}, cipher: x }`, 'clusters.shop.tls.cipher is not a key here. Did you mean "ciphers"?'],
     [

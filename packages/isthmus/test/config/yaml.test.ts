@@ -5,7 +5,6 @@ import { parseNodeName } from "@isthmus/wire";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parse as parseWithLibrary } from "yaml";
 import { loadConfig, parseConfig } from "../../src/config/config.ts";
-import { HeapRoom } from "../../src/config/heap-room.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
 import { YamlSource } from "../../src/config/yaml-source.ts";
 import { ownCluster, refusalOf } from "./support.ts";
@@ -34,7 +33,6 @@ describe("anchors and merge keys", () => {
       schema: wholeSchema,
       env: {},
       withoutSecrets: false,
-      room: new HeapRoom("f"),
     });
     expect(source.value).toEqual(parseWithLibrary(text, { merge: true }));
   });
@@ -83,11 +81,22 @@ describe("limits", () => {
     ["brackets", `a: ${"[".repeat(100_000)}`, "more than 100 levels"],
     ["dashes", "- ".repeat(100_000), "more than 100 levels"],
     ["aliases", `a0: &a0 1\n${lines(200, (i) => `a${i + 1}: &a${i + 1} [*a${i}]`)}`, "more than 100 levels"],
-    ["a long string", `a: &a ${"a".repeat(100_000)}\nb: [${"*a,".repeat(1000)}]`, "more than 1000000 values"],
+    ["a long string", `a: &a ${"a".repeat(100_000)}\nb: [${"*a,".repeat(1000)}]`, "more than 30000 values"],
+    ["tokens", "#\n".repeat(80_000), "more than 150000 YAML tokens"],
     ["an alias to itself", "a: &a [*a]", "not defined above"],
     ["defaults", `a: "${"${A:-".repeat(20_000)}${"}".repeat(20_000)}"`, "without a valid variable name"],
   ])("refuse %s beyond them", async (_, text, message) => {
     expect(await refusalOf(parse(text))).toContain(message);
+  });
+
+  it("allow 2,000 routes", { tags: ["long"] }, async () => {
+    const route = (i: number): string => `  - from: shop
+    to: billing
+    function: Billing.Api.charge${i}/1
+    nodes: "billing@*"
+    structs: [Shop.Order, Shop.Item]
+    rate: { per_second: 100 }`;
+    expect((await parse(`${CLUSTERS}routes:\n${lines(2000, route)}`)).routes).toHaveLength(2000);
   });
 
   it("stop at the first error of a log file, and name a code fence", async () => {

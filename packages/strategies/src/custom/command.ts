@@ -59,7 +59,7 @@ export async function runCommand(command: Command, signal: AbortSignal): Promise
     const output = stderr.trim();
     throw failed(program!, problem, output === "" ? TRY_IT : `Its error output: ${output}`);
   }
-  return Buffer.concat(chunks, length).toString("utf8");
+  return new TextDecoder().decode(Buffer.concat(chunks, length));
 }
 
 function start(

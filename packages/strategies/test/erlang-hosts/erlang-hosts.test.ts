@@ -48,7 +48,7 @@ describe("the search path of .hosts.erlang", () => {
       [path, /EISDIR/],
       [long, /larger than the limit/],
       [binary, /not UTF-8/],
-      [latin1, /Latin-1.*line 2/],
+      [latin1, /not UTF-8/],
     ] as const)
       await expect(readFirst([file])).rejects.toMatchObject({
         code: "DISCOVERY_FAILED",
