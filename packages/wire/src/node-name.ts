@@ -110,6 +110,15 @@ export function ownHost(self: string): string {
   return host === UNDIALABLE_HOST.short ? LOOPBACK_HOST.short : host;
 }
 
+/**
+ * The address that a node listens on by default, or undefined for all addresses. Only this machine can mean a
+ * node that is named after a loopback address. Any other host may be reached through Docker or NAT.
+ */
+export function defaultListenHost(node: string): string | undefined {
+  const { host } = parseNodeName(node);
+  return host !== "localhost" && isLoopback(host) ? host : undefined;
+}
+
 /** Whether `host` is a loopback name or address. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
