@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { startBridge } from "@isthmus/bridge";
 import { laptopOptions } from "@isthmus/bridge/internal";
 import { webSocket } from "@isthmus/trunk";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { decodeHello, decodeMessage, encodeHello } from "../../packages/trunk/src/codec.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
@@ -110,6 +110,39 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all([files.stop(), shop.stop(), billing.stop()]);
   await epmd.stop();
+});
+
+it("shows other accounts no cookie that works, even if the tool has one on its command line", async () => {
+  const code =
+    'pong = net_adm:ping(N), io:format("~p uses ~s~n", [init:get_arguments(), erlang:get_cookie()])';
+  const { status, output } = await attach([...evaluate("erl", code), "-setcookie", "visible"]);
+  const cookie = readFileSync(join(files.folder, ".erlang.cookie"), "utf8");
+  const [flags, used] = output.split(" uses ");
+  expect({ status, used }).toEqual({ status: 0, used: `${cookie}\n` });
+  expect(flags).toContain("visible");
+  expect(flags).not.toContain(cookie);
+});
+
+it("reaches the cluster from a tool that starts its node later, with another cookie", async () => {
+  const code = `net_kernel:start(['later@127.0.0.1', longnames]), erlang:set_cookie(another),
+    (fun Wait() -> erlang:get_cookie('{node}') =/= another orelse Wait() end)(),
+    io:format("~s~n", [net_adm:ping('{node}')]), halt().`;
+  expect((await attach(trusted("--", "erl", "-noshell", "-eval", code))).output).toContain("pong");
+});
+
+it("refuses a cookie that other accounts could guess", async () => {
+  const home = new BridgeCommands();
+  onTestFinished(() => home.stop());
+  home.write(".erlang.cookie", "secret");
+  const output = expect.stringContaining("could guess the cookie");
+  expect(await attach(trusted(), { HOME: home.folder })).toEqual({ status: 1, output });
+});
+
+it.runIf(process.platform === "linux")("SIGUSR1 opens no debugger", async () => {
+  bridge.signal("SIGUSR1");
+  await reload(config(ALICE));
+  await status();
+  expect(bridge.output).not.toMatch(/debugger|inspector/i);
 });
 
 it("gives each failure its own message", async () => {

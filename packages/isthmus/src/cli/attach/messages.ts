@@ -23,6 +23,8 @@ export interface Target {
   readonly secret: string;
   /** CA certificates in PEM format. */
   readonly ca: string | undefined;
+  /** The cookie of the nodes on the laptop. */
+  readonly cookie: string;
   readonly replace: boolean;
 }
 
