@@ -1,4 +1,4 @@
-// Measures the cost of the strict boundary against the standard one, or with --untrusted that of an untrusted
+// Measures the cost of the boundary against the standard one, or with --untrusted that of an untrusted
 // caller against strict. With --checkout, it compares the standard boundary of another built checkout with
 // ours instead. With both, it compares the untrusted callers of the two checkouts.
 //

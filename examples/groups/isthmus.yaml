@@ -1,6 +1,4 @@
 # Exports process groups between two clusters, and gives billing's nodes mirrors in the shop.
-# Not strict, because these clusters trust each other and send plain messages to pids.
-boundary: standard
 clusters:
   shop:
     node: bridge@127.0.0.1
@@ -18,13 +16,13 @@ clusters:
 
 groups:
   # pg:get_members({invoices, eu}) in the shop includes the members of billing
-  - { from: shop, to: billing, groups: ["{invoices,*}"] }
+  - { from: shop, to: billing, groups: ["{invoices,*}"], operations: info }
   # a broadcast crosses once, and one process of the bridge forwards it to all members
-  - { from: shop, to: billing, scope: news, groups: headlines, mode: fan_out }
-  - { from: billing, to: shop, scope: news, groups: headlines, mode: fan_out }
+  - { from: shop, to: billing, scope: news, groups: headlines, mode: fan_out, operations: info }
+  - { from: billing, to: shop, scope: news, groups: headlines, mode: fan_out, operations: info }
   # broadcasts of Phoenix.PubSub, in both directions
-  - { from: shop, to: billing, phoenix_pubsub: Demo.PubSub, topics: "*" }
-  - { from: billing, to: shop, phoenix_pubsub: Demo.PubSub, topics: "*" }
+  - { from: shop, to: billing, phoenix_pubsub: Demo.PubSub, topics: "news:*" }
+  - { from: billing, to: shop, phoenix_pubsub: Demo.PubSub, topics: "news:*" }
 
 # {orders, 'billing1_over_there@127.0.0.1'} in the shop reaches orders on billing1
 mirrors:

@@ -1,5 +1,4 @@
 # One file for the bridges of three regions. Only the variables differ.
-boundary: strict
 clusters:
   # A bridge reads `node`, `cookie` and the other keys only for the cluster of its own site.
   eu: &region

@@ -1,5 +1,4 @@
 # Both bridges run this file, each with its own BRIDGE_ID.
-boundary: strict
 pool: {}
 admin:
   listen:

@@ -1,5 +1,4 @@
 # Site north has the shop, and connects to site south, which has billing.
-boundary: strict
 clusters:
   shop:
     node: bridge@127.0.0.1

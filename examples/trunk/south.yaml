@@ -1,6 +1,5 @@
 # Site south has billing, and accepts the connection from site north.
 # Both files list both routes, because a signal crosses only if both sites allow it.
-boundary: strict
 clusters:
   billing:
     node: bridge@127.0.0.1

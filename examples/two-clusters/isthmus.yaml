@@ -1,5 +1,4 @@
 # Links two clusters with different cookies and epmds. The demo sets the variables.
-boundary: strict
 pool: {}
 admin: { listen: { port: 0 } } # any free port
 clusters:

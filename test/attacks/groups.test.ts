@@ -3,10 +3,11 @@ import type { Bridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { Clusters, member, SOON, size, startScope } from "../support/group-clusters.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import { atom, connectRaw, int, list, NIL, type RawPeer, tuple } from "../support/raw-peer.ts";
 import { BRIDGE, until } from "./arena.ts";
 
-const clusters = new Clusters();
+const clusters = new Clusters(withOpenPids);
 let a: Beam;
 let b: Beam;
 let bridge: Bridge;

@@ -15,7 +15,7 @@ import {
   u16,
   u32,
 } from "../support/raw-peer.ts";
-import { type Arena, call, EVERYWHERE, eachArena, STRICT } from "./arena.ts";
+import { type Arena, CLOSED, call, EVERYWHERE, eachArena } from "./arena.ts";
 
 /** A way to write terms. */
 interface Spelling {
@@ -95,7 +95,7 @@ function messages(me: Buffer, tag: Buffer, { atom, tuple, whole }: Spelling) {
   };
 }
 
-eachArena({ ...EVERYWHERE, "under the strict boundary": STRICT }, (arena, { policy, bridge }) => {
+eachArena({ ...EVERYWHERE, "with closed pids": CLOSED }, (arena, { policy }) => {
   /** What has arrived, as soon as there are `count` messages. Long binaries are left out. */
   const received = (count: number) =>
     arena().target.eval(`(fun() -> Got = isthmus_probe:collected(sink, ${count}, 20000), isthmus_probe:forget(sink),
@@ -171,20 +171,19 @@ eachArena({ ...EVERYWHERE, "under the strict boundary": STRICT }, (arena, { poli
     });
   });
 
-  if (bridge?.boundary === "strict")
-    it.each(Object.entries(SPELLINGS))("%s: an unlisted struct does not arrive", async (_name, spelling) => {
-      const { peer } = await connect();
-      const control = tuple(int(6), peer.pid(1), atom(""), atom("sink"));
-      const struct = (name: string) =>
-        Buffer.concat([Buffer.from([116]), u32(1), spelling.atom("__struct__"), spelling.atom(name)]);
-      // The copy keeps a large binary outside its buffer, and the reader must find what follows it.
-      for (const bytes of [0, 5000, 40_000, 2_000_000]) {
-        const message = spelling.tuple(binary(Buffer.alloc(bytes)), struct("Elixir.File.Stream"));
-        peer.send(control, spelling.whole(message));
-      }
-      peer.send(control, spelling.whole(struct("Elixir.Decimal")));
-      expect(await received(1)).toBe("{1,[#{'__struct__' => 'Elixir.Decimal'}]}");
-    });
+  it.each(Object.entries(SPELLINGS))("%s: an unlisted struct does not arrive", async (_name, spelling) => {
+    const { peer } = await connect();
+    const control = tuple(int(6), peer.pid(1), atom(""), atom("sink"));
+    const struct = (name: string) =>
+      Buffer.concat([Buffer.from([116]), u32(1), spelling.atom("__struct__"), spelling.atom(name)]);
+    // The copy keeps a large binary outside its buffer, and the reader must find what follows it.
+    for (const bytes of [0, 5000, 40_000, 2_000_000]) {
+      const message = spelling.tuple(binary(Buffer.alloc(bytes)), struct("Elixir.File.Stream"));
+      peer.send(control, spelling.whole(message));
+    }
+    peer.send(control, spelling.whole(struct("Elixir.Decimal")));
+    expect(await received(1)).toBe("{1,[#{'__struct__' => 'Elixir.Decimal'}]}");
+  });
 
   it("a peer that takes itself for a bridge may do no more than others", async () => {
     const peer = await arena().raw({ flags: PASS_THROUGH | (1n << 61n) });

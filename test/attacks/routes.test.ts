@@ -1,13 +1,13 @@
 // A route gives no more than it says.
 import { expect, it } from "vitest";
 import { atom, elements, int, list, NIL, ref, split, tuple } from "../support/raw-peer.ts";
-import { BRIDGE, eachArena, ORDERS, oldAndNew, STRICT } from "./arena.ts";
+import { BRIDGE, CLOSED, eachArena, ORDERS, oldAndNew } from "./arena.ts";
 
 const WAITING =
   "[One || One <- processes(), process_info(One, current_function) =:= {current_function, {isthmus_exported, wait, 0}}]";
 const options = { names: ["app_*", "app_exact"], functions: ["isthmus_exported:*"] };
 
-eachArena({ ...oldAndNew(options), "under the strict boundary": { ...options, ...STRICT } }, (arena) => {
+eachArena({ ...oldAndNew(options), "with closed pids": { ...options, ...CLOSED } }, (arena) => {
   it("a supervisor's pid, which crosses with the answer to count_children, is useless", async () => {
     const { target } = arena();
     await target.eval("isthmus_exported:supervisor(app_repo)");

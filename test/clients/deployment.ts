@@ -130,7 +130,7 @@ export class Deployment implements AsyncDisposable {
       site === "a"
         ? `trunk: { site: a, sites: { b: { connect: "ws://127.0.0.1:${this.#trunkPort}/trunk", ${SECRET} } } }`
         : `trunk: { site: b, listen: { host: 127.0.0.1, port: ${this.#trunkPort} }, sites: { a: { ${SECRET} } } }`;
-    const text = `boundary: strict
+    const text = `
 admin: { listen: { port: 0 } }
 ${{ "one bridge": "", "a pool": "pool: {}", "two sites": trunk }[this.topology]}
 clusters:

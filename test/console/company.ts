@@ -37,7 +37,7 @@ export class Company {
     const output = execFileSync("elixirc", ["-o", this.#commands.folder, ...files], { stdio: "pipe" });
     const routes = String(output).replace(/^Compiling .*\n/gm, "");
 
-    let text = `boundary: strict\npool: {}\nadmin: { listen: { port: 0 } }\nroutes:\n${routes}${GROUPS}clusters:\n`;
+    let text = `pool: {}\nadmin: { listen: { port: 0 } }\nroutes:\n${routes}${GROUPS}clusters:\n`;
     for (const [id, length] of Object.entries(CLUSTERS)) {
       const names = Array.from({ length }, (_, i) => `${id}${i + 1}`);
       for (const name of names) await this.#startNode(name);

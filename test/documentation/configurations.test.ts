@@ -29,12 +29,12 @@ it.each(examples)("isthmus check --strict accepts $place", async ({ text }) => {
   expect(status, printed.join("\n")).toBe(0);
 });
 
-it("every file that lets something cross is strict, or says why not", () => {
+it("no file names a boundary, because there is only one", () => {
   const files = examples.filter(({ text }) => /^(routes|groups|mirrors|pairs|policy|people):/m.test(text));
   expect(files.length).toBeGreaterThan(10);
 
-  const unexplained = files.filter(({ text }) => !/^(boundary: strict\b|# Not strict\W+\w)/m.test(text));
-  expect(unexplained.map(({ place }) => place)).toEqual([]);
+  const naming = files.filter(({ text }) => /^boundary:/m.test(text));
+  expect(naming.map(({ place }) => place)).toEqual([]);
 });
 
 it("no configuration stands in a block that is not marked as YAML, or in a sentence", () => {

@@ -53,7 +53,7 @@ function expectStarter(text: string, differences: object = {}): void {
 
 it("the starter file has what we recommend", () => {
   const route = { function: expect.any(Array), ready: "Billing.Ready", balance: "least_busy" };
-  expect(starter).toMatchObject({ boundary: "strict", pool: {}, admin: {}, routes: [route] });
+  expect(starter).toMatchObject({ pool: {}, admin: {}, routes: [route] });
 });
 
 it.each(bridgeFiles("deploy"))("%s differs from it only where its platform needs that", (path) => {
@@ -82,8 +82,8 @@ it("the demo differs only in its routes", () => {
   expectStarter(read("examples/two-clusters/isthmus.yaml"), { routes, shutdown: undefined });
 });
 
-it.each(bridgeFiles("examples"))("%s is strict, or says why not", (path) => {
-  expect(read(path)).toMatch(/^(boundary: strict\b|# Not strict.{10})/m);
+it.each(bridgeFiles("examples"))("%s names no boundary, because there is only one", (path) => {
+  expect(read(path)).not.toMatch(/^boundary:/m);
 });
 
 it("the path quotes the example's code unchanged", () => {

@@ -320,25 +320,17 @@ describe("a policy", () => {
     });
   });
 
-  it("denies nothing in the mode log", async () => {
+  it("only logs what a rule with mode: log would deny", async () => {
     clusters = await start({
-      policyMode: "log",
-      policy: [{ id: "trial", action: "deny", from: ["a"], names: ["orders"], operations: ["call"] }],
+      policy: [
+        { id: "trial", action: "deny", mode: "log", from: ["a"], names: ["orders"], operations: ["call"] },
+      ],
     });
     expect(await near(`gen_server:call(${ORDERS}, {add, 1, 2})`)).toBe("3");
-    expect(await near(`{sys:suspend(${ORDERS}), sys:resume(${ORDERS})}`)).toBe("{ok,ok}");
     expect(clusters.lines).toContainEqual(
-      expect.objectContaining({
-        message: "signal would be denied",
-        rule: "trial",
-        operation: "call",
-      }),
+      expect.objectContaining({ message: "signal would be denied", rule: "trial", operation: "call" }),
     );
-    expect(clusters.bridge.status()).toMatchObject({ denied: 0, wouldBeDenied: 3, policyMode: "log" });
-    // names without a route and functions that no rule lists are still not there
-    expect(await near(`rpc:call(${BRIDGE}, os, cmd, ["id"])`)).toMatch(/^\{badrpc,\{'EXIT',\{undef,/);
-    await near(`{secrets, ${BRIDGE}} ! x`);
-    await until(() => refused() === 2, "the denials are counted");
+    expect(clusters.bridge.status()).toMatchObject({ denied: 0, wouldBeDenied: 1 });
   });
 
   it("logs signals that a rule with audit allows", async () => {

@@ -1,4 +1,4 @@
-%% Decides with the BEAM's own pattern matching whether what has entered a cluster is allowed under the strict boundary.
+%% Decides with the BEAM's own pattern matching whether what has entered a cluster is allowed under the boundary.
 %% The bridge exports the name `server', the group `team', the function `exported/1' and the topic "allowed", each with
 %% the struct `Listed'.
 -module(isthmus_strict_judge).

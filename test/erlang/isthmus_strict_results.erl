@@ -1,4 +1,4 @@
-%% Functions with random results and failures, and the checks of what the strict boundary makes of them. A seed decides
+%% Functions with random results and failures, and the checks of what the boundary makes of them. A seed decides
 %% each term, so the calling node can build the same one.
 -module(isthmus_strict_results).
 -export([with_funs/1, wrong_answers/2, fail/1, wrong_failures/2, watch_log/0, reports/0, log/2]).

@@ -1,3 +1,4 @@
+import { OPEN_PIDS_YAML } from "../support/open-pids.ts";
 import type { Member } from "./member.ts";
 
 /** Names of the two clusters. */
@@ -25,11 +26,17 @@ export const GROUPS: readonly string[] = [
   ...(["a", "b"] as const).flatMap((from) => {
     const to = otherSide(from);
     return [
-      `  - { from: ${from}, to: ${to}, groups: "{checker,*}" }`,
-      `  - { from: ${from}, to: ${to}, groups: checkers_${to}, mode: fan_out }`,
+      `  - { from: ${from}, to: ${to}, groups: "{checker,*}", operations: info }`,
+      `  - { from: ${from}, to: ${to}, groups: checkers_${to}, mode: fan_out, operations: info }`,
     ];
   }),
 ];
+
+/** The key that lets the checkers send each other plain messages. */
+export const MESSAGES = "operations: [send, monitor]";
+
+/** Lines of YAML: the checkers also monitor and link to each other's pids. More rules may follow. */
+export const POLICY: readonly string[] = ["policy:", `  - ${OPEN_PIDS_YAML}`];
 
 /** Lines of YAML: what holds for every bridge. */
 export const ENDING: readonly string[] = ["state_file: state", "shutdown: { drain_seconds: 1 }"];

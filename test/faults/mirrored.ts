@@ -1,4 +1,13 @@
-import { ENDING, mirrorLoad, otherSide, ownCluster, routeLoad, type Side } from "./configuration.ts";
+import {
+  ENDING,
+  MESSAGES,
+  mirrorLoad,
+  otherSide,
+  ownCluster,
+  POLICY,
+  routeLoad,
+  type Side,
+} from "./configuration.ts";
 import type { Member } from "./member.ts";
 import type { Arrangement } from "./sides.ts";
 
@@ -20,7 +29,7 @@ export function mirroring(
     .filter(({ cluster }) => routed.includes(otherSide(cluster)))
     .map(
       ({ cluster, name, node }) =>
-        `  - { ${between(otherSide(cluster))}, name: checker, as: ${name}, node: ${node} }`,
+        `  - { ${between(otherSide(cluster))}, name: checker, as: ${name}, node: ${node}, ${MESSAGES} }`,
     );
   return [
     "clusters:",
@@ -28,8 +37,8 @@ export function mirroring(
     ...(routes.length === 0 ? [] : ["routes:", ...routes]),
     "mirrors:",
     ...shown.map((side) => `  - { ${between(side)} }`),
-    "policy:",
-    ...shown.map((side) => `  - { action: allow, ${between(side)}, names: checker }`),
+    ...POLICY,
+    ...shown.map((side) => `  - { action: allow, ${between(side)}, names: checker, ${MESSAGES} }`),
     ...ENDING,
   ];
 }

@@ -1,4 +1,4 @@
-import { ENDING, GROUPS, groupLoad, otherSide, ownCluster } from "./configuration.ts";
+import { ENDING, GROUPS, groupLoad, MESSAGES, otherSide, ownCluster, POLICY } from "./configuration.ts";
 import type { Arrangement } from "./sides.ts";
 
 /** One bridge between the clusters, with routes and groups. */
@@ -8,7 +8,7 @@ export const ONE_BRIDGE: Arrangement = {
     const { address } = host!;
     const routes = members.map(
       ({ cluster, name, node }) =>
-        `  - { from: ${otherSide(cluster)}, to: ${cluster}, name: checker, as: ${name}, node: ${node} }`,
+        `  - { from: ${otherSide(cluster)}, to: ${cluster}, name: checker, as: ${name}, node: ${node}, ${MESSAGES} }`,
     );
     const configuration = [
       "clusters:",
@@ -17,6 +17,7 @@ export const ONE_BRIDGE: Arrangement = {
       "routes:",
       ...routes,
       ...GROUPS,
+      ...POLICY,
       ...ENDING,
     ];
     return {

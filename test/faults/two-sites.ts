@@ -1,6 +1,15 @@
 import { requireNats } from "../support/nats.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
-import { ENDING, GROUPS, groupLoad, otherSide, ownCluster, type Side } from "./configuration.ts";
+import {
+  ENDING,
+  GROUPS,
+  groupLoad,
+  MESSAGES,
+  otherSide,
+  ownCluster,
+  POLICY,
+  type Side,
+} from "./configuration.ts";
 import type { Member } from "./member.ts";
 import { Program } from "./program.ts";
 import type { Arrangement, Between } from "./sides.ts";
@@ -15,7 +24,7 @@ function siteOf(side: Side, members: readonly Member[], address: string, trunk: 
   const far = otherSide(side);
   const routes = members.map(({ cluster, name, node }) =>
     cluster === side
-      ? `  - { from: ${far}, to: ${side}, name: checker, as: ${name}, node: ${node} }`
+      ? `  - { from: ${far}, to: ${side}, name: checker, as: ${name}, node: ${node}, ${MESSAGES} }`
       : `  - { from: ${side}, to: ${far}, name: ${name} }`,
   );
   return [
@@ -25,6 +34,7 @@ function siteOf(side: Side, members: readonly Member[], address: string, trunk: 
     "routes:",
     ...routes,
     ...GROUPS,
+    ...POLICY,
     "trunk:",
     `  site: site_${side}`,
     ...trunk,

@@ -4,6 +4,7 @@ import { type Bridge, type PolicyRule, startBridge } from "@isthmus/bridge";
 import type { Logger } from "@isthmus/wire";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
+import { ANY_MESSAGE } from "../support/open-pids.ts";
 import type { OtpRelease } from "../support/otp.ts";
 import type { Allowed } from "./inputs.ts";
 
@@ -72,8 +73,8 @@ export async function startClusters(options: {
     const bridge: Bridge = await startBridge({
       clusters: { a: cluster("a", a), b: cluster("b", b) },
       routes: names.flatMap((name) => [
-        { from: "a", to: "b", name, nodes: [b.name] },
-        { from: "b", to: "a", name, nodes: [a.name] },
+        { from: "a", to: "b", name, nodes: [b.name], operations: ANY_MESSAGE },
+        { from: "b", to: "a", name, nodes: [a.name], operations: ANY_MESSAGE },
       ]),
       logger: logger(log),
       pairs: allowed === "all" ? [{ clusters: ["a", "b"], trust: "full" }] : [],

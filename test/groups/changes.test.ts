@@ -1,17 +1,18 @@
 import type { GroupOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { Clusters, member, others, SOON, size, startScope } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import type { OtpRelease } from "../support/peers.ts";
 
 const ORDERS: GroupOptions = { from: "a", to: "b", groups: ["orders"] };
 
-let clusters = new Clusters();
+let clusters = new Clusters(withPlainMessages);
 afterEach(async () => {
   try {
     expect(await clusters.reports()).toEqual({});
   } finally {
     await clusters.stop();
-    clusters = new Clusters();
+    clusters = new Clusters(withPlainMessages);
   }
 });
 
@@ -128,8 +129,7 @@ describe("the members of an exported group", () => {
     await bridge.reload({
       routes: [],
       groups,
-      policyMode: "log",
-      policy: [{ action: "deny", groups: ["*"] }],
+      policy: [{ action: "deny", mode: "log", groups: ["*"] }],
     });
     await expect.poll(() => a.eval("length(pg:which_groups(pg))"), SOON).toBe("3");
     expect(bridge.status().wouldBeDenied).toBeGreaterThan(0);

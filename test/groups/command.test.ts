@@ -40,12 +40,13 @@ it("operations and a pattern of dispatchers allow what they name, and nothing el
   await collected().toBe("[{'$gen_cast',1}]");
 });
 
-it("boundary: log forwards a struct that strict would deny, and logs what to add", async () => {
-  const bridge = await commands.run("isthmus.yaml", `boundary: log\n${await file({})}`);
+it("denies a struct that the file does not list, and logs what to add", async () => {
+  const bridge = await commands.run("isthmus.yaml", await file({}));
   await isForwarded();
   await shop.eval(`isthmus_pubsub:broadcast(<<"orders:1">>, #{'__struct__' => 'Elixir.Shop.Order'})`);
-  await collected().toContain("Elixir.Shop.Order");
-  await expect.poll(() => bridge.output).toMatch(/add Shop\.Order to the structs.*signal would be denied/);
+  await shop.eval(`isthmus_pubsub:broadcast(<<"orders:1">>, last)`);
+  await collected().toBe("[last]");
+  await expect.poll(() => bridge.output).toMatch(/add Shop\.Order to the structs.*signal denied/);
 });
 
 it("max_broadcast_bytes limits what waits for a frozen site", async () => {

@@ -11,12 +11,13 @@ import {
   size,
   startScope,
 } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import { eachOtp } from "../support/peers.ts";
 
 const GROUPS = [{ from: "a", to: "b", groups: ["orders", "{room,*}", "<<*>>"] }] as const;
 
 eachOtp("groups that are exported to a cluster of OTP 25", ({ otp }) => {
-  const clusters = new Clusters();
+  const clusters = new Clusters(withPlainMessages);
   let a: Beam;
   let b: Beam;
   let bridge: Bridge;

@@ -6,6 +6,7 @@ import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters, SOON } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import { formed } from "../support/pool-scene.ts";
 
 const PUBSUB = "'Elixir.Shop.PubSub'";
@@ -24,7 +25,7 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
     elixir = execFileSync("elixir", ["-e", "IO.write(:code.lib_dir(:elixir, :ebin))"], { encoding: "utf8" });
   });
   beforeEach(() => {
-    clusters = new Clusters();
+    clusters = new Clusters(withPlainMessages);
     beams = [];
   });
   afterEach(async () => {

@@ -2,6 +2,7 @@ import type { Bridge, GroupOptions } from "@isthmus/bridge";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 
 describe.each(["members", "fan_out"] as const)("bridges that meet, in mode %s", (mode) => {
   const between = (...ids: readonly string[]): GroupOptions[] =>
@@ -11,7 +12,7 @@ describe.each(["members", "fan_out"] as const)("bridges that meet, in mode %s", 
   let bridges: Bridge[];
 
   beforeEach(() => {
-    clusters = new Clusters();
+    clusters = new Clusters(withPlainMessages);
     bridges = [];
   });
   afterEach(async () => {

@@ -10,6 +10,7 @@ import { BridgeCommands } from "../support/bridge-command.ts";
 import { startCuttingProxy } from "../support/cutting-proxy.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters, SOON } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 
 const NAME = "'Elixir.Shop.PubSub'";
 const WORKER = "'Elixir.Shop.PubSub.Adapter'";
@@ -29,7 +30,7 @@ beforeAll(() => {
   elixir = execFileSync("elixir", ["-e", "IO.write(:code.lib_dir(:elixir, :ebin))"], { encoding: "utf8" });
 });
 beforeEach(() => {
-  clusters = new Clusters();
+  clusters = new Clusters(withPlainMessages);
   commands = new BridgeCommands();
 });
 afterEach(async () => {

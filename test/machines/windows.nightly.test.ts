@@ -112,7 +112,6 @@ describe("the packages that were built on Windows", SLOW, () => {
     };
     const [shop, billing] = [await cluster("shop"), await cluster("billing")];
     const file = {
-      boundary: "strict",
       clusters: { shop: shop.options, billing: billing.options },
       routes: [{ from: "shop", to: "billing", function: "erlang:node/0", nodes: "billing@*" }],
     };
@@ -135,7 +134,6 @@ describe("the packages that were built on Windows", SLOW, () => {
     });
     const admin = { listen: { host: "127.0.0.1", port: 0 }, socket: "admin.sock" };
     const file = {
-      boundary: "strict",
       admin,
       clusters: { shop: cluster("shop"), billing: cluster("billing") },
     };

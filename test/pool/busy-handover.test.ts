@@ -2,12 +2,13 @@
 // nodes watch, while a connection is busy. A seat's sleeper is such a process, and Debian 12 is affected.
 import { expect, it, onTestFinished } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import { eventually, exported, formed, poolNode, stop } from "../support/pool-scene.ts";
 
 const HOLDERS = "[node(Pid) || Pid <- pg:get_members(news)]";
 
 it("a node survives a handover while it broadcasts more than its connection takes", async () => {
-  const clusters = new Clusters();
+  const clusters = new Clusters(withPlainMessages);
   onTestFinished(() => clusters.stop());
   const [shop, billing] = await Promise.all(["shop", "billing"].map((id) => poolNode(clusters, id)));
   await shop.eval("element(1, pg:start(pg))");

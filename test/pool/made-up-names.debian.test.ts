@@ -13,7 +13,6 @@ const commands = new BridgeCommands();
 afterAll(() => commands.stop());
 
 const poolFile = (admin: string, discovery: (name: string) => string): string => `
-boundary: strict
 pool: {}
 admin: ${admin}
 clusters:

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Bridge } from "@isthmus/bridge";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import { eventually, exported, formed, poolNode, recorder, stop } from "../support/pool-scene.ts";
 
 const OPTIONS = exported(["billing*"]);
@@ -12,7 +13,7 @@ const PAUSE_MS = 3500;
 
 let clusters: Clusters;
 beforeEach(() => {
-  clusters = new Clusters();
+  clusters = new Clusters(withPlainMessages);
 });
 afterEach(() => clusters.stop());
 

@@ -3,6 +3,7 @@ import { type Bridge, type BridgeOptions, phoenixPubSub } from "@isthmus/bridge"
 import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { Clusters, member, SOON, startScope } from "../support/group-clusters.ts";
+import { withPlainMessages } from "../support/open-pids.ts";
 import {
   cut,
   eventually,
@@ -20,7 +21,7 @@ const SCOPE = "'Elixir.Phoenix.PubSub'";
 
 let clusters: Clusters;
 beforeEach(() => {
-  clusters = new Clusters();
+  clusters = new Clusters(withPlainMessages);
 });
 afterEach(() => clusters.stop());
 

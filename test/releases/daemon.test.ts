@@ -60,7 +60,7 @@ it("a function logs, prints and fails into the log of a release that runs as a d
     discovery: { hosts: [${id}1@127.0.0.1] }`;
   await commands.run(
     "isthmus.yaml",
-    `boundary: strict
+    `
 admin: { listen: { port: 0 } }
 clusters:${cluster("shop")}${cluster("billing")}
 routes: [{ from: shop, to: billing, function: Billing.Api.*, nodes: "billing*", ready: Logger.Supervisor }]`,

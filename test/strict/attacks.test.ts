@@ -20,7 +20,6 @@ beforeAll(async () => {
   );
   const way = { from: "shop", to: "billing", nodes: [billing.node] };
   await clusters.bridge(["shop", "billing"], {
-    boundary: "strict",
     policyMode: "log",
     routes: [
       { ...way, name: "orders" },

@@ -1,4 +1,4 @@
-// The strict boundary through the YAML file and the command, with real nodes.
+// The boundary through the YAML file and the command, with real nodes.
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
@@ -40,13 +40,13 @@ async function cluster(id: string, beam: Beam, more = ""): Promise<string> {
 
 const SETUPS = {
   async "one bridge"(shop: Beam, billing: Beam, more = "") {
-    const text = `boundary: strict\nclusters:\n${await cluster("shop", shop)}${await cluster("billing", billing)}`;
+    const text = `clusters:\n${await cluster("shop", shop)}${await cluster("billing", billing)}`;
     return [await commands.run("isthmus.yaml", text + ENTRIES + more)];
   },
   "a pool": (shop: Beam, billing: Beam) => SETUPS["one bridge"](shop, billing, "pool: {}\n"),
   async "two sites"(shop: Beam, billing: Beam) {
     const [port, secret] = [await freePort(), "a-secret-that-both-sites-have"];
-    const both = `boundary: strict\nclusters:\n${await cluster("shop", shop, "site: north, ")}${await cluster("billing", billing, "site: south, ")}${ENTRIES}`;
+    const both = `clusters:\n${await cluster("shop", shop, "site: north, ")}${await cluster("billing", billing, "site: south, ")}${ENTRIES}`;
     const sites = `sites: { north: { secret: ${secret} }, south: { secret: ${secret}, connect: "ws://127.0.0.1:${port}/trunk" } }`;
     return [
       await commands.run(
@@ -149,7 +149,7 @@ describe("isthmus check", () => {
   }
 
   it("accepts the README's file, and explains which line would allow a plain message", async () => {
-    expect(await check(readme, "--strict")).toMatch(/^0 .*boundary: strict/);
+    expect(await check(readme, "--strict")).toMatch(/^0 /);
     expect(await check(readme, "--explain", "shop -> billing call Billing.Api.charge/1")).toMatch(
       /^0 .*allowed/,
     );
@@ -160,9 +160,6 @@ describe("isthmus check", () => {
     expect(await check(file, ...question)).toMatch(/^1 .*denied/);
     expect(await check(file.replace("name: MyApp.Orders", `$&, ${line}`), ...question)).toMatch(
       /^0 .*allowed/,
-    );
-    expect(await check(file.replace("boundary: strict", "boundary: log"), ...question)).toMatch(
-      /^0 .*with boundary: strict/,
     );
   });
 

@@ -82,23 +82,23 @@ async function elixirNode(id: string, { otp }: Otp, libraries: string): Promise<
   return beam;
 }
 
-/** With two sites, the partner's own bridge guards as little as a bridge can. */
-async function startBridges(sites: number, boundary: string, nodes: Record<string, Beam>): Promise<void> {
-  const file = async (boundary: string): Promise<string> => {
-    const keys = boundary === "untrusted" ? { partner: `untrusted: true, atoms: [${ATOMS}], ` } : {};
-    let text = `boundary: ${boundary === "untrusted" ? "strict" : boundary}\n${ENTRIES}clusters:\n`;
+/** With two sites, only the file of the site `home` marks the partner as untrusted. */
+async function startBridges(sites: number, level: string, nodes: Record<string, Beam>): Promise<void> {
+  const file = async (level: string): Promise<string> => {
+    const keys = level === "untrusted" ? { partner: `untrusted: true, atoms: [${ATOMS}], ` } : {};
+    let text = `${ENTRIES}clusters:\n`;
     for (const [id, { node }] of Object.entries(nodes))
       text += `  ${id}: { ${sites === 2 ? `site: ${id}, ` : ""}${keys[id] ?? ""}node: bridge@127.0.0.1, cookie: cookie_of_${id}, listen: { host: 127.0.0.1 }, epmd: { port: ${await clusters.epmdPort(id)} }, discovery: { hosts: [${node}] } }\n`;
     return text;
   };
-  if (sites === 1) return void (await commands.run("isthmus.yaml", await file(boundary)));
+  if (sites === 1) return void (await commands.run("isthmus.yaml", await file(level)));
   const [port, secret] = [await freePort(), "a-secret-that-both-sites-have"];
   const both = `sites: { partner: { secret: ${secret} }, home: { secret: ${secret}, connect: "ws://127.0.0.1:${port}/trunk" } }`;
   await commands.run(
     "home.yaml",
-    `${await file(boundary)}trunk: { site: home, listen: { host: 127.0.0.1, port: ${port} }, ${both} }`,
+    `${await file(level)}trunk: { site: home, listen: { host: 127.0.0.1, port: ${port} }, ${both} }`,
   );
-  await commands.run("partner.yaml", `${await file("standard")}trunk: { site: partner, ${both} }`);
+  await commands.run("partner.yaml", `${await file("ordinary")}trunk: { site: partner, ${both} }`);
 }
 
 async function expectOnlyCheapShapes(home: Beam): Promise<void> {
@@ -117,32 +117,30 @@ eachOtp(
 
     it.each(
       [
-        ["standard", 1],
-        ["strict", 1],
-        ["strict", 2],
+        ["ordinary", 1],
+        ["ordinary", 2],
         ["untrusted", 1],
         ["untrusted", 2],
         // The full check gives each release every other setting.
       ].filter((_, at) => isNightly || at % 2 === Number(otp.otp === 25)),
     )(
-      "run no code with the boundary %s and %d site(s)",
+      "run no code with an %s partner and %d site(s)",
       { timeout: LONG.timeoutMs + 10_000 },
-      async (boundary, sites) => {
+      async (level, sites) => {
         libraries ??= elixirLibraries(otp);
         const [home, partner] = await Promise.all(
           ["home", "partner"].map((id) => elixirNode(id, otp, libraries!)),
         );
         await home.eval("'Elixir.Home':setup(), isthmus_pubsub:start(['Elixir.Home'])");
-        const guarded = boundary === "standard" ? "Tolerated" : "Canary";
-        await partner.eval(`'Elixir.Partner':setup('Elixir.${guarded}'), isthmus_pubsub:start([])`);
-        const shapes = boundary === "untrusted" ? SHAPES : [];
+        await partner.eval(`'Elixir.Partner':setup('Elixir.Canary'), isthmus_pubsub:start([])`);
+        const shapes = level === "untrusted" ? SHAPES : [];
         const streams = [
           ...WORKER_SEEDS,
           ...shapes.flatMap((name) => WORKER_WAYS.map((way) => `{${name}, <<"${way}">>}`)),
         ];
         await partner.eval(`'Elixir.Partner.Worker':start_all(${streams.length})`);
         await home.eval("pg:start(isthmus_workers)");
-        await startBridges(sites, boundary, { home, partner });
+        await startBridges(sites, level, { home, partner });
         await expect
           .poll(() => home.eval("rpc:call('bridge@127.0.0.1', 'Elixir.Partner', run, [0])"))
           .toBe("ok");
@@ -163,11 +161,11 @@ eachOtp(
 
         const count = async (event: string) => Number(await home.eval(`'Elixir.Home':count(${event})`));
         expect.soft(await home.eval("'Elixir.Home':ran()"), `the first seed is ${FIRST}`).toBe("[]");
-        if (boundary !== "standard") expect.soft(await count("state_replaced")).toBe(0);
+        expect.soft(await count("state_replaced")).toBe(0);
         const learned = await home.eval("'Elixir.Home':learned()");
-        if (boundary === "untrusted") expect.soft(learned).toBe("[]");
+        if (level === "untrusted") expect.soft(learned).toBe("[]");
         else expect(learned).toContain("made_up");
-        if (boundary === "untrusted") await expectOnlyCheapShapes(home);
+        if (level === "untrusted") await expectOnlyCheapShapes(home);
         expect(
           await neighbour.eval("neighbour ! {stop, self()}, receive {results, All} -> All end", LONG),
         ).toBe("[ok]");

@@ -37,7 +37,7 @@ async function startBridge() {
   const cluster = (id) =>
     `node: in_${id}@127.0.0.1, cookie: cookie_of_${id}, listen: { host: 127.0.0.1 }, epmd: { port: ${epmd.port} }, discovery: { hosts: [${id}1@127.0.0.1] }`;
   const exported = Array.from({ length: FUNCTIONS }, (_, i) => `Billing.Api.f${i}/1`);
-  const file = `boundary: strict
+  const file = `
 admin: { listen: { port: 0 } }
 clusters:
   partner: { ${cluster("partner")}, untrusted: true }

@@ -196,7 +196,6 @@ it.each(availableRows([[25], [29]]))(
     await judge.eval("isthmus_strict_judge:start({attacker, 'bridge@127.0.0.1'})");
     const way = { from: "shop", to: "billing", structs };
     const bridge = await clusters.bridge(["shop", "billing"], {
-      boundary: "strict",
       policyMode: "log",
       routes: [
         { ...way, name: "server", nodes: [judge.node] },
@@ -268,7 +267,7 @@ async function startResults(otp: OtpRelease) {
     function: `${RESULTS}:${name}/1`,
     nodes: [billing.node],
   }));
-  await clusters.bridge(["shop", "billing"], { boundary: "strict", routes: routes as never });
+  await clusters.bridge(["shop", "billing"], { routes: routes as never });
 
   const check = (name: string, count: number) =>
     shop.eval(`${RESULTS}:${name}('bridge@127.0.0.1', lists:seq(${SEED}, ${SEED + count - 1}))`, {

@@ -5,6 +5,7 @@ import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, type RunningBridge } from "../support/bridge-command.ts";
 import { elixir, startElixirBeam } from "../support/elixir-beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
+import { OPEN_PIDS_YAML } from "../support/open-pids.ts";
 import { root } from "../support/pages.ts";
 import { eachOtp, inTurn } from "../support/peers.ts";
 
@@ -39,7 +40,7 @@ eachOtp(
       expect.poll(() => elixir(billing, `send(:${name}, :continue)`), SOON).toBe(":continue");
 
     /** @param more further lines of the file, after its first route. @returns the bridge next to billing */
-    async function startBridges(boundary: string, sites: number, more = ""): Promise<RunningBridge> {
+    async function startBridges(sites: number, more = ""): Promise<RunningBridge> {
       const cluster = (id: string) => `
   ${id}:
     ${sites === 2 ? `site: ${id}` : ""}
@@ -48,7 +49,7 @@ eachOtp(
     listen: { host: 127.0.0.1 }
     epmd: { port: ${epmd.port} }
     discovery: { hosts: [${id}1@127.0.0.1] }`;
-      const file = `boundary: ${boundary}
+      const file = `
 admin: { listen: { port: 0 } }
 clusters:${cluster("shop")}${cluster("billing")}
 routes:
@@ -85,11 +86,8 @@ ${route("Billing.Api.*")}${more}
       await epmd.stop();
     });
 
-    it.each([
-      ["standard", 1],
-      ["strict", 2],
-    ])("logs and prints on its own node, with the boundary %s and %d site(s)", async (boundary, sites) => {
-      const bridge = await startBridges(boundary, sites);
+    it.each([1, 2])("logs and prints on its own node, with %d site(s)", async (sites) => {
+      const bridge = await startBridges(sites);
       const ways = [":erpc.call", ":erpc.cast", ":rpc.call", ":rpc.cast", ":rpc.block_call"];
       for (const how of ways) {
         await call("say", `"${how}"`, how);
@@ -106,7 +104,7 @@ ${route("Billing.Api.*")}${more}
     });
 
     it.each([1, 2])("has each failure reported once on its own node, with %d site(s)", async (sites) => {
-      const bridge = await startBridges("strict", sites);
+      const bridge = await startBridges(sites);
       const answers: string[] = [];
       for (const how of [":erpc.call", ":rpc.block_call"]) {
         answers.push(await call("charge", `"secret${how}"`, how));
@@ -134,7 +132,7 @@ ${route("Billing.Api.*")}${more}
     });
 
     it("has a large, late or frequent failure reported within bounds", async () => {
-      const bridge = await startBridges("strict", 1);
+      const bridge = await startBridges(1);
       await call("charge", '"with a query " <> String.duplicate("a", 100_000)');
       await logged("merchant with a query aaa");
 
@@ -180,11 +178,11 @@ ${route("Billing.Api.*")}${more}
     });
 
     it.each([
-      ["strict", "", false],
-      ["standard", "", false],
-      ["standard", "policy: [{ action: allow, from: shop, to: billing, pid: true, operations: [io] }]", true],
-    ])("can hand out `user` only if the file opens it: %s %s", async (boundary, policy, isOpen) => {
-      const bridge = await startBridges(boundary, 1, policy);
+      ["", false],
+      [`policy: [${OPEN_PIDS_YAML}]`, false],
+      ["policy: [{ action: allow, from: shop, to: billing, pid: true, operations: [io] }]", true],
+    ])("can hand out `user` only if the file opens it: %s", async (policy, isOpen) => {
+      const bridge = await startBridges(1, policy);
       const request = '{:put_chars, :unicode, String, :upcase, ["ran there\\n"]}';
       await elixir(
         shop,
@@ -200,7 +198,7 @@ ${route("Billing.Api.*")}${more}
 
     it("runs no code and breaks no logger when it returns or fails with its argument", async () => {
       const routes = Array.from({ length: 40 }, (_, number) => route(`Echo.run${number}/2`));
-      await startBridges("strict", 1, routes.join(""));
+      await startBridges(1, routes.join(""));
       await elixir(billing, "Home.setup()");
       const logger = await elixir(billing, "Echo.logger()");
 

@@ -1,7 +1,8 @@
-import { type Bridge, type BridgeOptions, type RemoteClusterOptions, startBridge } from "@isthmus/bridge";
+import type { Bridge, BridgeOptions, RemoteClusterOptions } from "@isthmus/bridge";
 import { decode, type Pid, type Term } from "@isthmus/etf";
 import { type Beam, startBeam } from "./beam.ts";
 import { type Epmd, startEpmd } from "./epmd.ts";
+import { type Adapt, asWritten, startAdapted } from "./open-pids.ts";
 import type { OtpRelease } from "./peers.ts";
 import { until } from "./two-clusters.ts";
 
@@ -14,7 +15,13 @@ export class Clusters {
   readonly #beams: Beam[] = [];
   readonly #bridges: Bridge[] = [];
   readonly #options = new WeakMap<Bridge, BridgeOptions["clusters"]>();
+  readonly #adapt: Adapt;
   #count = 0;
+
+  /** @param adapt changes the options of each bridge, for example to open pids */
+  constructor(adapt = asWritten) {
+    this.#adapt = adapt;
+  }
 
   /** Starts a node of a cluster, which keeps errors and worse in the collector `reports`. */
   async beam(cluster: string, otp: OtpRelease = 25, args: readonly string[] = []): Promise<Beam> {
@@ -70,11 +77,14 @@ export class Clusters {
         ] as const;
       }),
     );
-    const bridge = await startBridge({
-      clusters: { ...Object.fromEntries(entries), ...far },
-      routes: [],
-      ...options,
-    });
+    const bridge = await startAdapted(
+      {
+        clusters: { ...Object.fromEntries(entries), ...far },
+        routes: [],
+        ...options,
+      },
+      this.#adapt,
+    );
     this.#bridges.push(bridge);
     this.#options.set(bridge, Object.fromEntries(entries));
     const isConnected = ({

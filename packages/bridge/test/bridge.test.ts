@@ -24,7 +24,6 @@ const AFTER: ReloadOptions = {
   routes: [{ from: "billing", to: "shop", name: "stock", nodes: ["shop1@127.0.0.1"] }],
   mirrors: [{ from: "shop", to: "billing" }],
   groups: [{ from: "billing", to: "shop", scope: "rooms", groups: ["*"] }],
-  policyMode: "log",
   clusters: withHosts([], ["billing3@127.0.0.1"]),
 };
 
@@ -37,8 +36,8 @@ afterEach(() => bridge.close());
 
 /** The options that a reload replaces. */
 function rules() {
-  const { routes, groups, mirrors, policyMode } = bridge.status();
-  return { routes, groups, mirrors, policyMode, nodes: nodes() };
+  const { routes, groups, mirrors } = bridge.status();
+  return { routes, groups, mirrors, nodes: nodes() };
 }
 
 /** The nodes that the bridge is configured to dial in each cluster. */
@@ -88,7 +87,6 @@ describe("a reload", () => {
     expect(rules()).toMatchObject({
       routes: AFTER.routes,
       groups: [{ from: "billing", to: "shop", scope: "rooms" }],
-      policyMode: "log",
     });
     await dialed(["shop1@127.0.0.1"], ["billing3@127.0.0.1"]);
     expect([hasScope("chat"), hasScope("rooms")]).toEqual([
@@ -132,7 +130,7 @@ describe("a reload", () => {
       code: "LISTEN_FAILED",
       context: { cluster: "billing" },
     });
-    expect(rules()).toMatchObject({ routes: BEFORE.routes, policyMode: "enforce" });
+    expect(rules()).toMatchObject({ routes: BEFORE.routes });
     expect(bridge.status().clusters).toMatchObject([{ port: shop!.port }, { node: billing!.node }]);
   });
 

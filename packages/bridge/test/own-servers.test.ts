@@ -11,7 +11,6 @@ const GROUP = atom("Elixir.App.PubSub.Adapter");
 const CLIENTS = { name: "isthmus_clients", node: BRIDGE };
 const start = (keys = {}) =>
   startTwoClusters({
-    boundary: "strict",
     groups: [
       phoenixPubSub({ from: "shop", to: "billing", name: "App.PubSub", topics: ["orders*"], ...keys }),
     ],

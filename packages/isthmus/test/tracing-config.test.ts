@@ -22,7 +22,7 @@ it("reads the example of the manual", async () => {
     sample: 0.01,
     otlp: { url: "http://collector:4318/v1/traces", headers: { authorization: "Bearer hush" } },
   });
-  expect(describeConfig(config)).toContain("traces       1 % of the calls, to http://collector:4318\n");
+  expect(describeConfig(config)).toMatch(/traces +1 % of the calls, to http:\/\/collector:4318$/m);
 });
 
 it.each([

@@ -50,7 +50,7 @@ export interface BroadcastStatus extends Pick<GroupOptions, "topics" | "exceptTo
 export class GroupEntry {
   /** A reload may replace the keys that filter broadcasts, without disturbing the groups. */
   options: GroupOptions;
-  /** What the strict boundary allows for the members. */
+  /** What the boundary allows for the members. */
   grant: Grant;
   /** The Phoenix.PubSub that the entry forwards. */
   readonly pubSub: string | undefined;

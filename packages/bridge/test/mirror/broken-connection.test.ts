@@ -1,5 +1,6 @@
 import { atom, ImproperList, type Pid, type Reference, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
+import { withOpenPids } from "../../../../test/support/open-pids.ts";
 import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 import { down } from "../router/two-clusters.ts";
 
@@ -11,10 +12,13 @@ it.each([
   { connection: "recovers", reason: "done" },
 ])("a queued DOWN says $reason if the mirror's connection $connection", async ({ connection, reason }) => {
   await using all = new Loopback();
-  const bridge = await all.bridge(["shop", "billing"], {
-    routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
-    mirrors: [{ from: "shop", to: "billing", as: MIRROR, nodes: [BILLING] }],
-  });
+  const bridge = await all.bridge(
+    ["shop", "billing"],
+    withOpenPids({
+      routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
+      mirrors: [{ from: "shop", to: "billing", as: MIRROR, nodes: [BILLING] }],
+    }),
+  );
   const shop1 = await all.node("shop", "shop1@127.0.0.1");
   const server = (await all.node("billing", BILLING)).spawn({ name: "orders" });
   await expect.poll(() => mirroredIn("shop", bridge)).toHaveLength(1);
@@ -45,11 +49,14 @@ it.each([
   ["does not reconnect a node that the bridge no longer dials", false],
 ])("a mirror's answer %s", async (_, isDialed) => {
   await using all = new Loopback();
-  const bridge = await all.bridge(["shop", "billing"], {
-    routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
-    mirrors: [{ from: "shop", to: "billing", as: MIRROR, nodes: [BILLING] }],
-    limits: { maxMessageBytes: 10_000 },
-  });
+  const bridge = await all.bridge(
+    ["shop", "billing"],
+    withOpenPids({
+      routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING] }],
+      mirrors: [{ from: "shop", to: "billing", as: MIRROR, nodes: [BILLING] }],
+      limits: { maxMessageBytes: 10_000 },
+    }),
+  );
   const shop1 = await all.node("shop", "shop1@127.0.0.1");
   bridge.router("shop").dials = () => isDialed;
   const server = (await all.node("billing", BILLING)).spawn({ name: "orders" });

@@ -1,4 +1,4 @@
-// What becomes of failures and funs under the strict boundary.
+// What becomes of failures and funs under the boundary.
 import { atom, decode, ExportFun, inspectTerm, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";

@@ -47,8 +47,7 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     for (const registered of EXPORTED) node.serve(registered, handlers);
     node.processes.expose(Object.fromEntries(FUNCTIONS.map((mfa) => [mfa, arrive])));
     // Unlike OTP's `pg`, our scope keeps sending to the name `pg` on hidden nodes, including mirrors.
-    // `policy_mode: log` would forward that message, and the scopes would then exchange their members by pid,
-    // past the bridge's group export.
+    // A rule for any name would let that message through, and disturb the probes.
     scopes.set(name, release.startPg(node, { discoverIntervalMs: HOUR_MS }));
     members.set(name, node.serve(undefined, handlers));
   }

@@ -1,4 +1,4 @@
-// The strict boundary's decisions, each next to the nearest input that must be decided differently.
+// The boundary's decisions, each next to the nearest input that must be decided differently.
 import {
   atom,
   ExportFun,
@@ -283,7 +283,7 @@ describe("an answer", () => {
   const taken = (outcome: unknown) => ({ takeAnswer: () => outcome });
 
   it("needs no grant while its call is open, and needs reply or info otherwise", () => {
-    expect(judge(`{ref, ${struct("User")}}`, [], taken({}))).toBeUndefined();
+    expect(judge(`{ref, ${struct("User")}}`, [], taken({ body: { found: 0 } }))).toBeUndefined();
     expect(judge("a", [], { ...taken({}), isStreaming: () => true })?.what).toBe("operation");
     expect(judge("{ref, a}", [CASTS])).toEqual({ what: "operation", operation: REPLY });
     for (const operation of ["reply", "info"])

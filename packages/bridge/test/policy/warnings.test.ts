@@ -61,7 +61,8 @@ describe.each([
 });
 
 describe("a rule that an earlier one overrules", () => {
-  const warnings = (...policy: PolicyRule[]) => problemsOf({ routes: [ORDERS], policy });
+  const warnings = (...policy: PolicyRule[]) =>
+    problemsOf({ routes: [ORDERS], policy }).filter((text) => text.includes("by this rule"));
 
   it.each<[PolicyRule, PolicyRule, string]>([
     [
@@ -209,7 +210,15 @@ describe("a rule that restricts a name but not the server's pid", () => {
     pid: true,
     ...rule,
   });
-  const problems = (...policy: PolicyRule[]) => problemsOf({ routes: [ORDERS], policy });
+  // The rule that opens pids has a warning of its own.
+  const problems = (...policy: PolicyRule[]) =>
+    problemsOf({ routes: [ORDERS], policy: [...policy, pids({ action: "allow" })] }).filter((text) =>
+      text.includes("policy.0."),
+    );
+
+  it("gets none while pids are closed", () => {
+    expect(problemsOf({ routes: [ORDERS], policy: [noCasts, small] })).toEqual([]);
+  });
 
   it("gets a warning that names the missing rule", () => {
     expect(problems(noCasts)).toEqual(only("pid: true, operations: [cast] }"));

@@ -6,7 +6,7 @@ import { startPg } from "@isthmus/core";
 import { atom, ExportFun, encode, Pid, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, startWithOpenPids } from "./two-clusters.ts";
 
 /** Control messages of the distribution protocol. */
 const LINK = 1;
@@ -53,7 +53,7 @@ it("a node's malformed answer does not stop the search for direct connections", 
 
 it("an untrusted cluster alone cannot report a direct connection", async () => {
   const clock = new FakeClock();
-  await using two = await startTwoClusters({ clock, boundary: "strict", untrusted: { shop: {} } });
+  await using two = await startTwoClusters({ clock, untrusted: { shop: {} } });
   const lists = { shop1: [atom("billing1@billing")], billing1: [] };
   let answers = 0;
   for (const name of Object.keys(lists))
@@ -206,7 +206,7 @@ describe("new atoms are bounded", () => {
   const SHARE = 25_000;
 
   it("in names that match a pattern", async () => {
-    await using two = await startTwoClusters({ routes: [ROUTE, { ...ROUTE, name: "team_*" }] });
+    await using two = await startWithOpenPids({ routes: [ROUTE, { ...ROUTE, name: "team_*" }] });
     const peer = await two.clusters.raw("shop", "raw1");
     for (let i = 0; i <= SHARE; i++) send(peer, `team_${i}`, 1);
     await expect
@@ -217,7 +217,7 @@ describe("new atoms are bounded", () => {
   });
 
   it("in names of groups", async () => {
-    await using two = await startTwoClusters({ groups: [{ from: "shop", to: "billing", groups: ["*"] }] });
+    await using two = await startWithOpenPids({ groups: [{ from: "shop", to: "billing", groups: ["*"] }] });
     const seen = startPg(two.shop1);
     const [good, evil] = [startPg(two.billing1), startPg(two.clusters.node("billing2"))];
     const member = two.clusters.node("billing2").spawn();
@@ -229,7 +229,7 @@ describe("new atoms are bounded", () => {
 });
 
 it("the exit of a process whose link is queued is kept, but a large reason is not", async () => {
-  await using two = await startTwoClusters({
+  await using two = await startWithOpenPids({
     policy: [{ action: "allow", pid: true, operations: ["exit"] }],
     limits: { maxWaitingBytes: 50_000 },
   });
@@ -250,7 +250,7 @@ it("the exit of a process whose link is queued is kept, but a large reason is no
 });
 
 it("large messages from many nodes are received one at a time, and all arrive", async () => {
-  await using two = await startTwoClusters({ limits: { maxMessageBytes: 2 ** 20 } });
+  await using two = await startWithOpenPids({ limits: { maxMessageBytes: 2 ** 20 } });
   const NODES = 12;
   const long = Array.from({ length: 250_000 }, () => tuple(1));
   two.orders.exit();

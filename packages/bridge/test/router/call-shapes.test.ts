@@ -24,7 +24,7 @@ const proper = (value) => [
 
 async function start() {
   const route = { from: "shop", to: "billing", function: "api:*", nodes: ROUTE.nodes };
-  const two = await startTwoClusters({ boundary: "strict", routes: [route] });
+  const two = await startTwoClusters({ routes: [route] });
   const run = vi.fn(() => 1);
   two.billing1.processes.expose({ "api:run/1": run });
 

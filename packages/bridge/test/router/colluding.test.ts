@@ -3,7 +3,7 @@
 import type { RawPeer } from "@isthmus/bridge/testing";
 import { atom, encode, ImproperList, Pid, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { ROUTE, startWithOpenPids } from "./two-clusters.ts";
 
 const EVIL = [
   ["shop", "shop3"],
@@ -58,7 +58,7 @@ it.each([1, 4])(
   async (seed) => {
     const { below, pick } = random(seed * 7919);
     const nodes = ["billing3@billing"];
-    await using two = await startTwoClusters({
+    await using two = await startWithOpenPids({
       routes: [
         ROUTE,
         { from: "shop", to: "billing", name: "evil", nodes },

@@ -1,7 +1,7 @@
 import type { Down } from "@isthmus/core";
 import { atom, Fun, type Pid, parseTerm, type Tuple, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
-import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters, startWithOpenPids } from "./two-clusters.ts";
 
 const NOPROC = atom("noproc");
 const LIMIT = atom("system_limit");
@@ -114,7 +114,7 @@ describe("limits", () => {
   });
 
   it("of size: counts the bytes that the receiver gets, which are more without an atom cache", async () => {
-    await using two = await startTwoClusters({
+    await using two = await startWithOpenPids({
       routes: [ROUTE, { ...ROUTE, name: "old", nodes: ["old@billing"] }],
       policy: [{ action: "allow", names: ["orders", "old"], maxBytes: 1000 }],
     });
@@ -143,7 +143,7 @@ describe("limits", () => {
   });
 
   it("of the bridge: an oversized answer ends the call, even if it is sent to the caller's pid", async () => {
-    await using two = await startTwoClusters({ limits: { maxMessageBytes: 1024 * 1024 } });
+    await using two = await startWithOpenPids({ limits: { maxMessageBytes: 1024 * 1024 } });
     two.orders.exit();
     const orders = two.billing1.spawn({ name: "orders" });
     const caller = two.shop1.spawn();
@@ -200,22 +200,6 @@ describe("an interpreted fun", () => {
     two.shop1.cast(ORDERS, shellFun(two));
     expect(await receiver.receive()).toMatchObject({ elements: { 1: { module: atom("erl_eval") } } });
   });
-});
-
-it("policy_mode log only logs", async () => {
-  await using two = await startTwoClusters({
-    policy: [{ id: "no-calls", action: "deny", names: ["orders"], operations: ["call"] }],
-    policyMode: "log",
-  });
-  expect(await two.shop1.call(ORDERS, 1)).toBe(1);
-  expect(two.clusters.denied).toEqual([]);
-  expect(two.clusters.log).toContainEqual(
-    expect.objectContaining({
-      level: "warn",
-      fields: expect.objectContaining({ operation: "call", rule: "no-calls" }),
-    }),
-  );
-  expect(two.clusters.bridge.status()).toMatchObject({ denied: 0, wouldBeDenied: 1 });
 });
 
 it("a rule with audit logs what it allows", async () => {

@@ -18,9 +18,9 @@ import { down, failure, ORDERS, startTwoClusters } from "./two-clusters.ts";
 const INFO = "#{module => os}";
 const ENTRY = `{m, f, 1, [{error_info, ${INFO}}]}`;
 
-describe.each(["standard", "strict"] as const)("with the %s boundary, error_info", (boundary) => {
+describe("error_info", () => {
   it("is removed from whatever could be an entry of a stack trace, and from nothing else", async () => {
-    await using two = await startTwoClusters({ boundary });
+    await using two = await startTwoClusters();
     for (const [sent, arrives = sent] of [
       [
         `[{m, f, 1, [{line, 3}, {error_info, ${INFO}}, {file, "a"}]}]`,
@@ -46,7 +46,7 @@ describe.each(["standard", "strict"] as const)("with the %s boundary, error_info
   });
 
   it("is removed from a large request, whose pids and binaries stay whole", async () => {
-    await using two = await startTwoClusters({ boundary });
+    await using two = await startTwoClusters();
     two.orders.exit();
     two.billing1.serve("orders", { call: (request) => [request, inspectTerm((request as Term[])[1]!)] });
     const [large, { pid }] = [Buffer.alloc(3_000_000, 7), two.shop1.spawn()];
@@ -56,7 +56,7 @@ describe.each(["standard", "strict"] as const)("with the %s boundary, error_info
   });
 
   it("is removed from an exit reason", async () => {
-    await using two = await startTwoClusters({ boundary });
+    await using two = await startTwoClusters();
     const ended = down(two.shop1.spawn(), ORDERS);
     await two.settled();
     two.orders.exit(parseTerm(`{oops, [{1, 2, 3, [{error_info, ${INFO}}]}]}`));
@@ -64,7 +64,7 @@ describe.each(["standard", "strict"] as const)("with the %s boundary, error_info
   });
 
   it("gets a term denied if it is in a key, or if the term is too deep to search", async () => {
-    await using two = await startTwoClusters({ boundary });
+    await using two = await startTwoClusters();
     const deep = Array.from({ length: 1001 }).reduce<Term>((inner) => tuple(inner), atom("error_info"));
     for (const term of [parseTerm(`#{[${ENTRY}] => 1}`), deep]) {
       expect(await failure(two.shop1.call(ORDERS, term))).toBe(atom("noproc"));

@@ -3,13 +3,13 @@ import { expect, it, vi } from "vitest";
 import type { Delivery } from "../../src/router/delivery.ts";
 import { Forwarder, type ForwarderParts } from "../../src/router/forwarder.ts";
 import { BroadcastBudget, BroadcastLimit } from "../../src/router/limits/broadcast-limit.ts";
-import { failure, startTwoClusters } from "./two-clusters.ts";
+import { failure, startWithOpenPids } from "./two-clusters.ts";
 
 it.each([
   ["MESSAGE_LIMIT", { maxMessageBytes: 1000 }],
   ["WAITING_LIMIT", { maxWaitingBytes: 3000 }],
 ])("reports a message over %s to its sender, in the log and in the status", async (code, limits) => {
-  await using two = await startTwoClusters({ limits });
+  await using two = await startWithOpenPids({ limits });
   const server = await two.give(two.orders.pid);
   if (code === "WAITING_LIMIT") two.holdBilling();
   expect(await failure(two.shop1.call(server, Buffer.alloc(5000)))).toBe(atom("system_limit"));

@@ -38,10 +38,14 @@ it("erpc and rpc run what a rule lists, and return its result", async () => {
   expect(await two.shop1.call({ name: "rex", node: BRIDGE }, rex)).toEqual(ON_BILLING1(3));
 });
 
-it.each(["throw", "error", "exit"])("%s of the function reaches the caller", async (how) => {
+it.each([
+  ["throw", "error", "nocatch"],
+  ["error", "error", "failed"],
+  ["exit", "exit", "failed"],
+])("%s of the function reaches the caller as %s:%s", async (how, arrivesAs, reason) => {
   await using two = await start();
   const call = two.shop1.processes.erpc.call(BRIDGE, "orders", "fail", [Buffer.from(how)]);
-  await expect(call).rejects.toMatchObject({ context: { class: how, reason: atom("failed") } });
+  await expect(call).rejects.toMatchObject({ context: { class: arrivesAs, reason: atom(reason) } });
 });
 
 it("other functions do not exist: another name, arity or module, or a nested call", async () => {
@@ -93,8 +97,9 @@ it("arguments with funs are denied unless the rule allows them", async () => {
   const call = two.shop1.processes.erpc.call(BRIDGE, "orders", "lookup", [[fun]]);
   await expect(call).rejects.toMatchObject({ code: "RPC_FAILED" });
   await using other = await start({ funs: true });
+  // The rule covers the arguments, and not the result.
   expect(await other.shop1.processes.erpc.call(BRIDGE, "orders", "lookup", [fun])).toEqual(
-    tuple(atom("billing1@billing"), fun),
+    tuple(atom("billing1@billing"), Buffer.from("#Function<removed>")),
   );
 });
 

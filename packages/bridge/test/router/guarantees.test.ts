@@ -2,7 +2,16 @@
 import { type Down, startPg } from "@isthmus/core";
 import { atom, encode, type Pid, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";
-import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import {
+  BRIDGE,
+  down,
+  failure,
+  ORDERS,
+  ROUTE,
+  startTwoClusters,
+  startWithOpenPids,
+  type TwoClusters,
+} from "./two-clusters.ts";
 
 const LIMIT = 100_000;
 const SYSTEM_LIMIT = atom("system_limit");
@@ -18,7 +27,7 @@ async function pair(two: TwoClusters) {
 
 describe("a message that is dropped at a limit", () => {
   it("fires the monitors of both processes before a later message arrives, and no others", async () => {
-    await using two = await startTwoClusters({ limits: { maxMessageBytes: LIMIT } });
+    await using two = await startWithOpenPids({ limits: { maxMessageBytes: LIMIT } });
     const { near, far, farHere, nearThere } = await pair(two);
     const others = await pair(two);
     const seen: Term[] = [];
@@ -38,7 +47,7 @@ describe("a message that is dropped at a limit", () => {
   });
 
   it("breaks their link", async () => {
-    await using two = await startTwoClusters({ limits: { maxMessageBytes: LIMIT } });
+    await using two = await startWithOpenPids({ limits: { maxMessageBytes: LIMIT } });
     const { near, far, farHere, nearThere } = await pair(two);
     near.link(farHere);
     await two.settled();
@@ -73,7 +82,7 @@ describe.each([1024, 65_536])("with max_message_bytes at %i, which is less than 
   );
 
   it("a larger exit reason or result is dropped at the limit", async () => {
-    await using two = await startTwoClusters({ limits: { maxMessageBytes: limit } });
+    await using two = await startWithOpenPids({ limits: { maxMessageBytes: limit } });
     const { near, far, farHere } = await pair(two);
     const fired = down(near, farHere);
     await two.settled();
@@ -206,7 +215,7 @@ describe("the DOWN for a refused monitor", () => {
   }
 
   it("does not wait for the messages of a process whose node is connected", async () => {
-    await using two = await startTwoClusters({ limits: { maxRelations: 1 } });
+    await using two = await startWithOpenPids({ limits: { maxRelations: 1 } });
     const { near, far, farHere, nearThere } = await pair(two);
     // This monitor uses up the limit.
     near.monitor(ORDERS);
@@ -249,7 +258,7 @@ describe("the DOWN for a refused monitor", () => {
 });
 
 it("a message that only mentions a monitor which was told noproc is delivered", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const [{ near, far, farHere }, dead] = [await pair(two), await pair(two)];
   dead.far.exit();
   const ref = await new Promise<Term>((resolve) => {

@@ -12,7 +12,16 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { OPEN_PIDS } from "../../../../test/support/open-pids.ts";
+import {
+  BRIDGE,
+  failure,
+  ORDERS,
+  ROUTE,
+  startTwoClusters,
+  startWithFuns,
+  startWithOpenPids,
+} from "./two-clusters.ts";
 
 /** All pids in a term. */
 function pidsIn(term: Term): Pid[] {
@@ -40,7 +49,7 @@ function funWith(pid: Pid): Fun {
 }
 
 it("a pid works wherever it is in a message", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithFuns();
   const server = two.billing1.serve(undefined, { call: () => atom("here") });
   const { pid } = server;
   const term = [
@@ -63,7 +72,7 @@ it("a pid works wherever it is in a message", async () => {
 });
 
 it("a cluster's own pids, references and ports come back unchanged", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithFuns();
   const process = two.shop1.spawn();
   const self = atom(two.shop1.name);
   const terms = [
@@ -92,7 +101,7 @@ it("a process always has the same proxy, and two processes have different ones",
 });
 
 it("a pid can be passed on to another node of the cluster", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const shop2 = two.clusters.node("shop2");
   const receiver = shop2.spawn({ name: "receiver" });
   const server = two.billing1.serve(undefined, { call: (request) => tuple(atom("from"), request) });
@@ -104,7 +113,7 @@ it("a pid can be passed on to another node of the cluster", async () => {
 });
 
 it("an answer to a process of another node of the cluster reaches it", async () => {
-  await using two = await startTwoClusters({ routes: [{ ...ROUTE, name: "forwarder" }] });
+  await using two = await startWithOpenPids({ routes: [{ ...ROUTE, name: "forwarder" }] });
   two.billing1.serve("forwarder", { cast: (to, { process }) => process.send(to as Pid, atom("done")) });
   const receiver = two.clusters.node("shop2").spawn();
   two.shop1.cast({ ...ORDERS, name: "forwarder" }, receiver.pid);
@@ -112,7 +121,7 @@ it("an answer to a process of another node of the cluster reaches it", async () 
 });
 
 it("a process has one proxy in each of three clusters", async () => {
-  await using two = await startTwoClusters({
+  await using two = await startWithOpenPids({
     clusters: { shop: ["shop1"], billing: ["billing1"], stock: ["stock1"] },
     routes: [
       ROUTE,
@@ -157,6 +166,7 @@ it("a process has one proxy in each of three clusters", async () => {
 
 it("a pid that was passed on to a cluster without a route cannot be used there", async () => {
   await using two = await startTwoClusters({
+    policy: [{ ...OPEN_PIDS, from: ["billing"] }],
     clusters: { shop: ["shop1"], billing: ["billing1"], stock: ["stock1"] },
     routes: [ROUTE, { from: "billing", to: "stock", name: "items", nodes: ["stock1@stock"] }],
   });

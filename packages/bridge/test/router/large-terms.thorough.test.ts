@@ -1,6 +1,6 @@
 import { atom, type Term, TermMap, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters, startWithOpenPids } from "./two-clusters.ts";
 
 const COLLECT = { ...ROUTE, name: "collector" } as const;
 const COLLECTOR = { name: "collector", node: BRIDGE } as const;
@@ -9,7 +9,7 @@ const COLLECTOR = { name: "collector", node: BRIDGE } as const;
 const long = (keys = 200_000): Term => new TermMap(Array.from({ length: keys }, (_, i) => [tuple(i), []]));
 
 it("a large term delays only its sender's later messages", async () => {
-  await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
+  await using two = await startWithOpenPids({ routes: [ROUTE, COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const [slow, quick] = [two.shop1.spawn(), two.shop1.spawn()];
   slow.send(COLLECTOR, tuple(1, long()));
@@ -24,7 +24,7 @@ it("a large term delays only its sender's later messages", async () => {
 });
 
 it("large and small terms stay in order while the receiver's node reconnects", async () => {
-  await using two = await startTwoClusters({ routes: [COLLECT] });
+  await using two = await startWithOpenPids({ routes: [COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
   sender.send(COLLECTOR, atom("first"));
@@ -42,7 +42,7 @@ it("large and small terms stay in order while the receiver's node reconnects", a
 
 it("a large term is authorized like any other, even after waiting for its node", async () => {
   const policy = [{ action: "deny", names: ["collector"], operations: ["cast"] }] as const;
-  await using two = await startTwoClusters({ routes: [COLLECT], policy });
+  await using two = await startWithOpenPids({ routes: [COLLECT], policy });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
   const request = (term: Term): Term => tuple(atom("$gen_cast"), term);
@@ -57,7 +57,7 @@ it("a large term is authorized like any other, even after waiting for its node",
 });
 
 it("a monitor, a call and an exit from the same sender stay in order behind a large term", async () => {
-  await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
+  await using two = await startWithOpenPids({ routes: [ROUTE, COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
   sender.send(COLLECTOR, long());

@@ -1,7 +1,7 @@
 import type { HiddenNode, Process } from "@isthmus/core";
 import { atom, encode, equals, type Pid, parseTerm, type Tuple, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
-import { BRIDGE, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import { BRIDGE, ORDERS, ROUTE, startWithOpenPids, type TwoClusters } from "./two-clusters.ts";
 
 const MAY_EXIT = {
   action: "allow",
@@ -34,7 +34,7 @@ async function exitOf(process: Process): Promise<unknown> {
 
 describe("a link to a process whose pid was sent", () => {
   it("kills the linking process with the original reason", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two);
     near.link(farHere);
     await two.settled();
@@ -44,7 +44,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("sends a message when exits are trapped, and does nothing for the reason normal", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two, true);
     const other = two.shop1.spawn();
     near.link(farHere);
@@ -57,7 +57,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("is noproc when that process is gone", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two);
     far.exit();
     near.link(farHere);
@@ -65,7 +65,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("can be removed and made again", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two, true);
     for (let i = 0; i < 3; i++) {
       near.link(farHere);
@@ -83,7 +83,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("ends with noconnection when the node disconnects", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, farHere } = await pair(two, true);
     near.link(farHere);
     await two.settled();
@@ -92,7 +92,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("works from billing, too", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, nearThere } = await pair(two, true);
     far.link(nearThere);
     await two.settled(two.shop1);
@@ -103,7 +103,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("that both processes have made works both ways", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     for (const first of ["near", "far"] as const) {
       const both = await pair(two);
       both.near.link(both.farHere);
@@ -117,7 +117,7 @@ describe("a link to a process whose pid was sent", () => {
   });
 
   it("ends the other process where a rule allows exits", async () => {
-    await using two = await startTwoClusters({ policy: [MAY_EXIT] });
+    await using two = await startWithOpenPids({ policy: [MAY_EXIT] });
     const { near, far, farHere } = await pair(two);
     near.link(farHere);
     await two.settled();
@@ -134,7 +134,7 @@ describe("a link to a process whose pid was sent", () => {
 it("a link that is made after a reconnection outlives the end of earlier ones", {
   tags: ["long"],
 }, async () => {
-  await using two = await startTwoClusters({ policy: [MAY_EXIT] });
+  await using two = await startWithOpenPids({ policy: [MAY_EXIT] });
   const { near, far, farHere, nearThere } = await pair(two, true);
   for (let i = 0; i < 5000; i++) two.shop1.spawn().link(farHere);
   near.link(farHere);
@@ -155,7 +155,7 @@ it("a link that is made after a reconnection outlives the end of earlier ones", 
 });
 
 it("an unlink cancels a queued exit signal, which would end the next link", async () => {
-  await using two = await startTwoClusters({ limits: { maxMessageBytes: 10_000 } });
+  await using two = await startWithOpenPids({ limits: { maxMessageBytes: 10_000 } });
   const { near, far, farHere } = await pair(two, true);
   near.link(farHere);
   await relinkAfterDrop(two, near, farHere);
@@ -165,7 +165,7 @@ it("an unlink cancels a queued exit signal, which would end the next link", asyn
 
 it("so does an unlink by the process that has not made the link", async () => {
   const policy = [MAY_EXIT, { ...MAY_EXIT, from: ["billing"], to: ["shop"] }];
-  await using two = await startTwoClusters({ policy, limits: { maxMessageBytes: 10_000 } });
+  await using two = await startWithOpenPids({ policy, limits: { maxMessageBytes: 10_000 } });
   const { near, far, farHere, nearThere } = await pair(two, true);
   far.link(nearThere);
   await relinkAfterDrop(two, near, farHere);
@@ -208,7 +208,7 @@ describe("a link that is still queued when its node reconnects", () => {
   }
 
   it("does not end the same link from the new connection", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere, release } = await staleLink(two);
     near.link(farHere);
     await two.read();
@@ -220,7 +220,7 @@ describe("a link that is still queued when its node reconnects", () => {
   });
 
   it("does not disable a link that the other process has made since", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, nearThere, release } = await staleLink(two);
     far.link(nearThere);
     await expect.poll(() => two.relations).toBe(1);
@@ -238,7 +238,7 @@ describe("without a rule, a link cannot kill a process:", () => {
    * @returns what the billing process received
    */
   async function after(end: (node: HiddenNode, process: Process) => void) {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two);
     const trapping = await pair(two, true);
     near.link(farHere);
@@ -261,7 +261,7 @@ describe("without a rule, a link cannot kill a process:", () => {
 
 describe("exit/2", () => {
   it("reaches a process where a rule allows it, with a sender that is known", async () => {
-    await using two = await startTwoClusters({ policy: [MAY_EXIT] });
+    await using two = await startWithOpenPids({ policy: [MAY_EXIT] });
     const { near, far, farHere, nearThere } = await pair(two, true);
     near.exitOther(farHere, atom("please"));
     expect(await exitOf(far)).toEqual(tuple(atom("EXIT"), nearThere, atom("please")));
@@ -270,7 +270,7 @@ describe("exit/2", () => {
   });
 
   it("is denied without a rule, and logged", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const { near, far, farHere } = await pair(two, true);
     near.exitOther(farHere, atom("kill"));
     near.send(farHere, tuple(atom("EXIT"), near.pid, atom("forged")));
@@ -278,11 +278,12 @@ describe("exit/2", () => {
     expect([far.alive, far.mailboxSize]).toEqual([true, 0]);
     expect(two.clusters.denied).toMatchObject([
       { cluster: "shop", to: "billing", node: "shop1@shop", operation: "exit" },
+      { operation: "exit", reason: "it has the shape of OTP's message about an exit or a node" },
     ]);
   });
 
   it("works only for the nodes that a rule names", async () => {
-    await using two = await startTwoClusters({ policy: [{ ...MAY_EXIT, fromNodes: ["shop2@*"] }] });
+    await using two = await startWithOpenPids({ policy: [{ ...MAY_EXIT, fromNodes: ["shop2@*"] }] });
     const { near, far, farHere } = await pair(two);
     near.exitOther(farHere, atom("kill"));
     await two.settled();
@@ -296,7 +297,7 @@ describe("exit/2", () => {
 describe("while the other node connects", () => {
   it("a process that links and exits leaves no state, and ends the other where a rule allows it", async () => {
     for (const policy of [[], [MAY_EXIT]]) {
-      await using two = await startTwoClusters({ policy });
+      await using two = await startWithOpenPids({ policy });
       const { near, far, farHere } = await pair(two);
       two.clusters.bridge.node("billing").disconnect("billing1@billing");
       near.link(farHere);
@@ -309,7 +310,7 @@ describe("while the other node connects", () => {
   });
 
   it("a link that is removed and made again gets the exit that follows", async () => {
-    await using two = await startTwoClusters({ policy: [MAY_EXIT] });
+    await using two = await startWithOpenPids({ policy: [MAY_EXIT] });
     const { near, far, farHere } = await pair(two);
     two.clusters.bridge.node("billing").disconnect("billing1@billing");
     near.link(farHere);
@@ -324,7 +325,7 @@ describe("while the other node connects", () => {
 
 it("links from two clusters to the same node are independent", async () => {
   const clusters = { shop: ["shop1"], stock: ["stock1"], billing: ["billing1"] };
-  await using two = await startTwoClusters({ clusters, routes: [ROUTE, { ...ROUTE, from: "stock" }] });
+  await using two = await startWithOpenPids({ clusters, routes: [ROUTE, { ...ROUTE, from: "stock" }] });
   const linked = [];
   const workers = [two.billing1.spawn(), two.billing1.spawn()] as const;
   for (const [i, node] of [two.shop1, two.clusters.node("stock1")].entries()) {
@@ -341,7 +342,7 @@ it("links from two clusters to the same node are independent", async () => {
 });
 
 it("a link that is made twice is one link", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const worker = two.billing1.spawn();
   const peer = await two.clusters.raw("shop", "raw1");
   const ref = peer.reference(1, 2, 3);
@@ -362,7 +363,7 @@ it("a link that is made twice is one link", async () => {
 
 it("a link counts once, and only for the node that has made it", async () => {
   // One node may have four links.
-  await using two = await startTwoClusters({ limits: { maxRelations: 16 } });
+  await using two = await startWithOpenPids({ limits: { maxRelations: 16 } });
   const { near, nearThere } = await pair(two);
   for (let i = 0; i < 3; i++) near.link((await pair(two)).farHere);
   await two.settled();

@@ -13,7 +13,15 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import {
+  BRIDGE,
+  failure,
+  ORDERS,
+  ROUTE,
+  startTwoClusters,
+  startWithFuns,
+  startWithOpenPids,
+} from "./two-clusters.ts";
 
 it("a call gets its answer", async () => {
   await using two = await startTwoClusters();
@@ -30,7 +38,7 @@ it("calls at the same time get their own answers, on every node of the cluster",
 });
 
 it("casts and plain messages arrive, in the order in which they were sent", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const collector = two.billing1.spawn({ name: "collector" });
   await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "collector" }] });
   const sender = two.shop1.spawn();
@@ -41,7 +49,7 @@ it("casts and plain messages arrive, in the order in which they were sent", asyn
 });
 
 it("messages to a name and to the pid behind it stay in order", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const collector = two.billing1.spawn({ name: "collector" });
   await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "collector" }] });
   const pid = await two.give(collector.pid);
@@ -51,7 +59,7 @@ it("messages to a name and to the pid behind it stay in order", async () => {
 });
 
 it("terms of every kind come back unchanged", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithFuns();
   const terms: Term[] = [
     0,
     255,
@@ -132,7 +140,7 @@ it("a late answer is dropped", async () => {
 });
 
 it("a server can call its caller back while the caller is waiting", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const caller = two.shop1.serve(undefined, { call: (request) => tuple(atom("called"), request) });
   two.billing1.serve("asks", { call: async (pid) => two.billing1.call(pid as never, atom("back")) });
   await two.clusters.bridge.reload({ routes: [{ ...ROUTE, name: "asks" }] });
@@ -152,7 +160,7 @@ it("a server that exits during a call ends the call with its reason", async () =
 });
 
 it("a process can be reached by an alias until it deactivates it", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const receiver = two.shop1.spawn();
   const alias = receiver.alias();
   const seen = (await two.shop1.call(ORDERS, alias)) as typeof alias;

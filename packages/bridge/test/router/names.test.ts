@@ -1,6 +1,13 @@
 import { atom, type Term } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
-import { BRIDGE, failure, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import {
+  BRIDGE,
+  failure,
+  ROUTE,
+  startTwoClusters,
+  startWithOpenPids,
+  type TwoClusters,
+} from "./two-clusters.ts";
 
 const NOPROC = atom("noproc");
 const BOTH = ["billing1@billing", "billing2@billing"];
@@ -143,7 +150,7 @@ describe("when the routes are replaced", () => {
   });
 
   it("monitors, links and pids stay, and a monitor can be removed", async () => {
-    await using two = await startTwoClusters();
+    await using two = await startWithOpenPids();
     const worker = two.billing1.spawn();
     const pid = await two.give(worker.pid);
     const watcher = two.shop1.spawn({ trapExit: true });

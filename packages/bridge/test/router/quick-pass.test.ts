@@ -7,20 +7,16 @@ import { BRIDGE, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
 const ROWS = tuple(new Array(10).fill(new TermMap([[atom("ok"), 1000]])));
 
 it.each([
-  ["strict", {}, true],
-  ["strict", { shop: {}, billing: {} }, false],
-  ["log", { shop: {}, billing: {} }, false],
-])(
-  "with the boundary %s and the untrusted clusters %j, the quick pass is used: %s",
-  async (boundary, untrusted, isUsed) => {
-    const routes = [ROUTE, { from: "shop", to: "billing", function: "api:echo/1", nodes: ROUTE.nodes }];
-    await using two = await startTwoClusters({ boundary, untrusted, routes });
-    two.billing1.processes.expose({ "api:echo/1": (value) => value });
-    const before = QUICK_PASS_BYTES.confirmed;
+  [{}, true],
+  [{ shop: {}, billing: {} }, false],
+])("with the untrusted clusters %j, the quick pass is used: %s", async (untrusted, isUsed) => {
+  const routes = [ROUTE, { from: "shop", to: "billing", function: "api:echo/1", nodes: ROUTE.nodes }];
+  await using two = await startTwoClusters({ untrusted, routes });
+  two.billing1.processes.expose({ "api:echo/1": (value) => value });
+  const before = QUICK_PASS_BYTES.confirmed;
 
-    expect(await two.shop1.call(ORDERS, ROWS)).toEqual(ROWS);
-    expect(await two.shop1.processes.erpc.call(BRIDGE, "api", "echo", [ROWS])).toEqual(ROWS);
-    await expect(two.shop1.call({ name: "nobody", node: BRIDGE }, ROWS)).rejects.toThrow();
-    expect(QUICK_PASS_BYTES.confirmed > before).toBe(isUsed);
-  },
-);
+  expect(await two.shop1.call(ORDERS, ROWS)).toEqual(ROWS);
+  expect(await two.shop1.processes.erpc.call(BRIDGE, "api", "echo", [ROWS])).toEqual(ROWS);
+  await expect(two.shop1.call({ name: "nobody", node: BRIDGE }, ROWS)).rejects.toThrow();
+  expect(QUICK_PASS_BYTES.confirmed > before).toBe(isUsed);
+});

@@ -2,7 +2,7 @@ import type { RawPeer } from "@isthmus/bridge/testing";
 import { FLAG, HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
 import { atom, encode, Pid, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { ORDERS, startTwoClusters } from "./two-clusters.ts";
+import { ORDERS, startTwoClusters, startWithOpenPids } from "./two-clusters.ts";
 
 /** Control messages of the distribution protocol. */
 const REG_SEND = 6;
@@ -66,7 +66,7 @@ it("a frame that breaks the protocol closes the connection of its sender only", 
 });
 
 it("a node cannot send for a process of another node", async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const worker = two.billing1.spawn();
   const watcher = two.shop1.spawn();
   const pid = await two.give(worker.pid);

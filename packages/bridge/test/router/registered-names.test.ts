@@ -1,7 +1,15 @@
 import { FLAG, HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
 import { atom, encode, type Reference, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import {
+  BRIDGE,
+  failure,
+  ORDERS,
+  ROUTE,
+  startTwoClusters,
+  startWithOpenPids,
+  type TwoClusters,
+} from "./two-clusters.ts";
 
 const NODES = ["billing1@billing", "billing2@billing"];
 const BOTH = { ...ROUTE, nodes: NODES };
@@ -134,7 +142,7 @@ it("a request goes to the node of its monitor, although DOWN came before it", as
 
 it("a non-BEAM node counts as having the name", async () => {
   const foreign = "old@billing";
-  await using two = await startTwoClusters({ routes: [{ ...BOTH, nodes: [foreign, ...NODES] }] });
+  await using two = await startWithOpenPids({ routes: [{ ...BOTH, nodes: [foreign, ...NODES] }] });
   const old = await two.clusters.raw("billing", "old", {
     flags: HIDDEN_PASS_THROUGH & ~FLAG.DIST_MONITOR_NAME,
   });

@@ -13,9 +13,9 @@ const [LARGE, HUGE] = [badMatchOf(300_000), badMatchOf(2_000_000)];
 const BRIEF = parseTerm("{too_large_to_report, badmatch}");
 
 /** Starts two clusters in which billing1 has a `user`, as an OTP node does, and exports `run`. */
-async function start(run: () => Term | Promise<Term>, boundary = "strict", untrusted = {}) {
+async function start(run: () => Term | Promise<Term>, options = {}) {
   const route = { from: "shop", to: "billing", function: "api:run/0", nodes: ROUTE.nodes };
-  const two = await startTwoClusters({ boundary, untrusted, routes: [ROUTE, route] });
+  const two = await startTwoClusters({ routes: [ROUTE, route], ...options });
   const reported: Term[] = [];
   two.billing1.processes.expose({
     "api:run/0": run,
@@ -47,10 +47,14 @@ it("a function and its report have their own node's group leader, and only that 
 });
 
 it.each([
-  ["a failure that its caller gets whole", "standard", () => raise("error", BAD_MATCH)],
-  ["a deliberate exit", "strict", () => raise("exit", atom("shutdown"))],
-])("%s is not reported", async (_, boundary, run) => {
-  await using two = await start(run, boundary);
+  [
+    "a failure that its caller gets whole",
+    { pairs: [{ clusters: ["shop", "billing"], trust: "full" }] },
+    () => raise("error", BAD_MATCH),
+  ],
+  ["a deliberate exit", {}, () => raise("exit", atom("shutdown"))],
+])("%s is not reported", async (_, options, run) => {
+  await using two = await start(run, options);
   await failure(two.call());
   expect(two.groupLeadersOf("raise")).toEqual([]);
 });
@@ -79,7 +83,7 @@ const codesOfFailures = ({ clusters }: TwoClusters) =>
 it.each(SIZES)(
   "%s is reported, and the status says whether in full",
   async (_, reason, untrusted, expected) => {
-    await using two = await start(() => raise("error", reason), "strict", untrusted);
+    await using two = await start(() => raise("error", reason), { untrusted });
     expect(await failure(two.call())).toBe(atom("badmatch"));
 
     await expect.poll(() => two.reported.map((one) => equals(one, expected))).toEqual([true]);
@@ -111,7 +115,7 @@ it.each(SIZES)(
       await new Promise<void>((resolve) => (resume = resolve));
       return raise("error", reason);
     };
-    await using two = await start(run, "strict", untrusted);
+    await using two = await start(run, { untrusted });
 
     const waiting = new AbortController();
     const call = two.call({ signal: waiting.signal });

@@ -16,7 +16,6 @@ const entry = (name: string, structs: string[] = []) =>
 it("the verdict for one PubSub's worker does not apply to the next member of the same group", async () => {
   const team = { ...BETWEEN, groups: ["team"], mode: "fan_out", named: true, operations: ["info"] };
   await using two = await startTwoClusters({
-    boundary: "strict",
     groups: [entry("Open", ["Order"]), entry("Closed"), team],
   });
   const [workers, teams] = [startPg(two.billing1, SCOPE), startPg(two.billing1)];
@@ -36,8 +35,8 @@ it("the verdict for one PubSub's worker does not apply to the next member of the
 });
 
 /** Starts two clusters, in which billing1 has got a broadcast and the copy for billing2 is still waiting. */
-async function startWithWaitingCopy(boundary: string) {
-  const two = await startTwoClusters({ boundary, groups: [entry("Open", ["Order"])] });
+async function startWithWaitingCopy() {
+  const two = await startTwoClusters({ groups: [entry("Open", ["Order"])] });
   const topicsOn = { billing1: [], billing2: [] };
   for (const [name, topics] of Object.entries(topicsOn)) {
     const node = two.clusters.node(name);
@@ -68,8 +67,8 @@ async function startWithWaitingCopy(boundary: string) {
   return Object.assign(two, { topicsOn, bridge, broadcast, reloadAndRelease });
 }
 
-it("the strict boundary's verdict does not apply to a copy that waits until after a reload", async () => {
-  await using two = await startWithWaitingCopy("strict");
+it("the boundary's verdict does not apply to a copy that waits until after a reload", async () => {
+  await using two = await startWithWaitingCopy();
   await two.reloadAndRelease(entry("Open"));
   await expect.poll(() => two.bridge.status().denied).toBe(1);
   expect(two.topicsOn).toEqual({ billing1: ["a"], billing2: [] });
@@ -79,8 +78,8 @@ it.each([
   ["removes its topic", ["b"], ["b"]],
   ["keeps its topic", ["a", "b"], ["a", "b"]],
 ])("a waiting copy is checked again after a reload that %s", async (_, topics, expected) => {
-  await using two = await startWithWaitingCopy("standard");
-  await two.reloadAndRelease(phoenixPubSub({ ...BETWEEN, name: "Open", topics }));
+  await using two = await startWithWaitingCopy();
+  await two.reloadAndRelease(phoenixPubSub({ ...BETWEEN, name: "Open", topics, structs: ["Order"] }));
 
   two.broadcast(parseTerm(`{forward_to_local, <<"b">>, last, 'Elixir.Phoenix.PubSub'}`));
   await expect.poll(() => two.topicsOn.billing2).toContain("b");

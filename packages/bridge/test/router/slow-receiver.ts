@@ -4,7 +4,7 @@ import { expect, onTestFinished } from "vitest";
 import { StallWatch } from "../../../core/src/net/stall-watch.ts";
 import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
 import { stateOf } from "../../src/router/state-of.ts";
-import { BRIDGE, ROUTE, startTwoClusters } from "./two-clusters.ts";
+import { BRIDGE, ROUTE, startWithOpenPids } from "./two-clusters.ts";
 
 export const SINK = { name: "sink", node: BRIDGE };
 const SCOPE = "Elixir.Phoenix.PubSub";
@@ -27,7 +27,7 @@ export async function startSlowReceiver(maxMessageBytes = 3_000_000) {
   });
 
   const back = { from: "billing", to: "shop", nodes: ["shop1@shop"] };
-  const two = await startTwoClusters({
+  const two = await startWithOpenPids({
     routes: [ROUTE, { ...ROUTE, name: "sink" }, { ...back, name: "reports" }],
     groups: [phoenixPubSub({ from: "shop", to: "billing", name: "Shop", topics: ["orders"] })],
     limits: { maxMessageBytes },

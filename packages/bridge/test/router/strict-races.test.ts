@@ -1,4 +1,4 @@
-// The strict boundary when a signal has to wait in the bridge, or when another feature has a hand in a call.
+// The boundary when a signal has to wait in the bridge, or when another feature has a hand in a call.
 import {
   atom,
   type ImproperList,
@@ -31,7 +31,7 @@ async function open(two: TwoClusters, isMonitored: boolean, request: (values: Re
 
 describe("a server that exits right after its answer", () => {
   it("still answers, and only once", async () => {
-    await using two = await startTwoClusters({ boundary: "strict" });
+    await using two = await startTwoClusters();
     const { server, got, pid, tag } = await open(two, true);
     server.send(pid, tuple(tag, LARGE));
     server.send(pid, tuple(tag, 2));
@@ -41,7 +41,7 @@ describe("a server that exits right after its answer", () => {
   });
 
   it("still answers at an alias", async () => {
-    await using two = await startTwoClusters({ boundary: "strict" });
+    await using two = await startTwoClusters();
     two.orders.exit();
     const server = two.billing1.spawn({ name: "orders" });
     const answer = two.shop1.call(ORDERS, 1, { timeoutMs: 60_000 });
@@ -52,7 +52,7 @@ describe("a server that exits right after its answer", () => {
   });
 
   it("still delivers the values of its stream", async () => {
-    await using two = await startTwoClusters({ boundary: "strict" });
+    await using two = await startTwoClusters();
     const { server, got, pid, tag, asked } = await open(two, true, (values) =>
       tuple(atom("$stream"), values, 2, 1),
     );
@@ -67,42 +67,38 @@ describe("a server that exits right after its answer", () => {
 });
 
 it("a traced call without a monitor gets its answer", async () => {
-  await using two = await startTwoClusters({ boundary: "strict", tracing: { sample: 1 } });
+  await using two = await startTwoClusters({ tracing: { sample: 1 } });
   const { server, got, pid, tag } = await open(two, false);
   server.send(pid, tuple(tag, 1));
   await expect.poll(() => got.length + two.clusters.denied.length).toBe(1);
   expect(got).toEqual(["message"]);
 });
 
-it.each(["strict", "log", "standard"] as const)(
-  "with boundary: %s, a waiting broadcast is denied if a reload has removed its entry",
-  async (boundary) => {
-    const worker = "Elixir.App.PubSub.Adapter";
-    const routes = [ROUTE, { ...ROUTE, name: worker }];
-    const groups = [phoenixPubSub({ from: "shop", to: "billing", name: "App.PubSub", topics: ["orders"] })];
-    await using two = await startTwoClusters({ boundary, routes, groups });
-    const got: Term[] = [];
-    two.billing1.spawn({ name: worker, onMessage: (one) => void got.push(one) });
-    const release = two.holdBilling();
-    const sender = two.shop1.spawn();
-    const payload = tuple(atom("system"), tuple(sender.pid, sender.alias()), atom("get_state"));
-    sender.send(
-      { name: worker, node: BRIDGE },
-      tuple(atom("forward_to_local"), Buffer.from("orders"), payload, atom("Elixir.Phoenix.PubSub")),
-    );
-    await two.read();
-    await two.clusters.bridge.reload({ boundary, routes, groups: [] });
-    const connection = two.shop1.connection(atom(BRIDGE));
-    release();
-    await two.settled();
-    expect(got).toEqual([]);
-    expect(connection?.closeReason).toBeUndefined();
-  },
-);
+it("a waiting broadcast is denied if a reload has removed its entry", async () => {
+  const worker = "Elixir.App.PubSub.Adapter";
+  const routes = [ROUTE, { ...ROUTE, name: worker }];
+  const groups = [phoenixPubSub({ from: "shop", to: "billing", name: "App.PubSub", topics: ["orders"] })];
+  await using two = await startTwoClusters({ routes, groups });
+  const got: Term[] = [];
+  two.billing1.spawn({ name: worker, onMessage: (one) => void got.push(one) });
+  const release = two.holdBilling();
+  const sender = two.shop1.spawn();
+  const payload = tuple(atom("system"), tuple(sender.pid, sender.alias()), atom("get_state"));
+  sender.send(
+    { name: worker, node: BRIDGE },
+    tuple(atom("forward_to_local"), Buffer.from("orders"), payload, atom("Elixir.Phoenix.PubSub")),
+  );
+  await two.read();
+  await two.clusters.bridge.reload({ routes, groups: [] });
+  const connection = two.shop1.connection(atom(BRIDGE));
+  release();
+  await two.settled();
+  expect(got).toEqual([]);
+  expect(connection?.closeReason).toBeUndefined();
+});
 
 it("a caller cannot make a process of the receiving cluster its function's group leader", async () => {
   await using two = await startTwoClusters({
-    boundary: "strict",
     routes: [ROUTE, { ...ROUTE, name: undefined, function: "api:leader/0" } as never],
     policy: [{ action: "allow", from: ["billing"], to: ["shop"], pid: true, operations: ["io", "reply"] }],
   });

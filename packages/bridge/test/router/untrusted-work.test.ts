@@ -14,7 +14,6 @@ const [REG_SEND, SPAWN_REQUEST] = [6, 29];
 
 const start = (options = {}) =>
   startTwoClusters({
-    boundary: "strict",
     untrusted: { shop: {} },
     routes: [ROUTE, { ...BETWEEN, function: "api:run/1", nodes: ROUTE.nodes }],
     ...options,

@@ -17,6 +17,11 @@ it.concurrent.each(batches)(
   },
 );
 
+it("histories in which no rule opens pids keep the guarantees", { timeout: 7_200_000 }, async () => {
+  const count = Math.max(20, Math.floor(histories / 4));
+  expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--closed"), count);
+});
+
 it("histories of a pool keep its promises", { tags: ["long"], timeout: 7_200_000 }, async () => {
   const count = Math.max(25, Math.floor(histories / 40));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--pool"), count);

@@ -4,6 +4,7 @@ import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { DOWN, evaluate, parseScrape, type Recording, repeated } from "../../../../test/support/alerts.ts";
 import { isNightly } from "../../../../test/support/nightly.ts";
+import { OPEN_PIDS } from "../../../../test/support/open-pids.ts";
 import { SCRAPERS } from "../../../../test/support/scrapers.ts";
 import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/service.ts";
 import { absent, dialing, NO_RECORDS, type Scene, startScene, WRONG_COOKIE } from "../status/scene.ts";
@@ -76,7 +77,7 @@ describe("the share of successes", { timeout: 60_000 }, () => {
         return Promise.all([casts(scene, 20, 0), scene.call(0)]);
       },
     ],
-    ["calls to a pid", 0.6, (scene) => callPid(scene, [0, 1, 2, 3]), { boundary: "standard" }],
+    ["calls to a pid", 0.6, (scene) => callPid(scene, [0, 1, 2, 3]), { policy: [OPEN_PIDS] }],
   ])("is that of the status for %s", async (_, share, traffic, options) => {
     await using scene = await startScene({ routes: ROUTES, ...options });
     const billing = scene.clusters.node("billing0");

@@ -18,9 +18,9 @@ const slow = (count: number, fast = 0) =>
   );
 
 const STEADY = [
-  ["a denial", "IsthmusSignalsDenied", scrape(), denied("api:run/1", "strict boundary")],
+  ["a denial", "IsthmusSignalsDenied", scrape(), denied("api:run/1", "boundary")],
   ["a denial by a rule", "IsthmusSignalsDenied", scrape(), denied("api:*", "denied")],
-  ["a denial of a rule's function", "IsthmusSignalsDenied", scrape(), denied("(rpc)", "strict boundary")],
+  ["a denial of a rule's function", "IsthmusSignalsDenied", scrape(), denied("(rpc)", "boundary")],
   ["a broadcast that a rule denies", "IsthmusSignalsDenied", scrape(), denied("(group)", "denied")],
   ["a failure", "IsthmusCallsFail", calls("api:run/1", 0, 0), calls("api:run/1", 1, 1)],
   ["a failure under a busy pattern", "IsthmusCallsFail", calls("api:*", 0, 0), calls("api:*", 1, 1000)],

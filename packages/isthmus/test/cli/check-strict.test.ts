@@ -60,7 +60,7 @@ it("check --explain says that it has not seen the arguments", async () => {
   expect(output).toMatch(/allowed.*not seen the arguments.*isthmus status/s);
 });
 
-const withCanary = (keys: string): string => `boundary: strict
+const withCanary = (keys: string): string => `
 ${RUN}routes:
   - { from: shop, to: billing, node: a@10.0.0.6, function: [Billing.Api.charge/1, Billing.Api.limit/0], structs: [Shop.Order] }
   - { from: shop, to: billing, node: b@10.0.0.6, weight: 10, ${keys} }`;

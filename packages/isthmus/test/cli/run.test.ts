@@ -98,9 +98,7 @@ describe("isthmus run", () => {
     child.kill("SIGTERM");
     const { stdout } = await ended;
     expect(stdout).toMatch(/^\d\d:\d\d:\d\d\.\d{3} (debug|info |warn ) .*\n/);
-    expect(stdout).toMatch(
-      /\d\d:\d\d:\d\d\.\d{3} info {2}isthmus started clusters=2 routes=0 boundary=standard\n/,
-    );
+    expect(stdout).toMatch(/\d\d:\d\d:\d\d\.\d{3} info {2}isthmus started clusters=2 routes=0\n/);
     expect(stdout).not.toContain("\u001b");
   });
 

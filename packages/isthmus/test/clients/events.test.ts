@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { IsthmusError, isTemporary, struct, toTerm } from "@isthmus/client";
 import { startPhoenixPubSub } from "@isthmus/core";
 import { atom, ExportFun, type Term, tuple } from "@isthmus/etf";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { MAX_TOPICS } from "../../../bridge/src/clients/topics.ts";
 import { LONG, listen, PUBSUB, Scene, startScene, toShop, toWeb } from "./scene.ts";
 
@@ -10,48 +10,46 @@ const WORKER = { name: `Elixir.${PUBSUB}.Adapter`, node: "back_a@127.0.0.1" };
 const dispatched = (event: Term, by: string) =>
   tuple(atom("forward_to_local"), "orders:1", event, atom(`Elixir.${by}`));
 
-describe.each(["strict", "standard"])("with the %s boundary", (boundary) => {
-  it("an event is copied only for the clients that have its topic", { tags: ["long"] }, async () => {
-    const { scene, bridge, client, pubSub } = await startScene({ boundary });
-    const leaving = new AbortController();
-    const [one, two] = [await listen(client), await listen(await scene.client(), "orders:2")];
-    await listen(client, "orders:3", { signal: leaving.signal });
-    leaving.abort();
-    await listen(client, "orders:4");
-    for (const n of [5, 3, 2, 1]) pubSub.broadcast(`orders:${n}`, n);
-    await expect.poll(() => [one, two]).toEqual([[1], [2]]);
-    expect(bridge.status().clusters[1]!.forwarded).toBe(2);
-  });
+it("an event is copied only for the clients that have its topic", { tags: ["long"] }, async () => {
+  const { scene, bridge, client, pubSub } = await startScene();
+  const leaving = new AbortController();
+  const [one, two] = [await listen(client), await listen(await scene.client(), "orders:2")];
+  await listen(client, "orders:3", { signal: leaving.signal });
+  leaving.abort();
+  await listen(client, "orders:4");
+  for (const n of [5, 3, 2, 1]) pubSub.broadcast(`orders:${n}`, n);
+  await expect.poll(() => [one, two]).toEqual([[1], [2]]);
+  expect(bridge.status().clusters[1]!.forwarded).toBe(2);
+});
 
-  it("structs, payloads that look like requests, any dispatcher and large events arrive in order", {
-    tags: ["long"],
-  }, async () => {
-    const { client, node } = await startScene({ boundary });
-    const seen = await listen(client);
-    const large = Array.from({ length: 100_000 }, (_, i) => i);
-    for (const event of [large, toTerm(struct("App.Order", { id: 1 })), tuple(atom("$gen_cast"), 2)])
-      node.send(WORKER, dispatched(event, "App.Dispatcher"));
-    await expect.poll(() => seen.slice(1)).toEqual([{ __struct__: "App.Order", id: 1 }, ["$gen_cast", 2]]);
-    expect(seen[0]).toHaveLength(large.length);
-  });
+it("structs, payloads that look like requests, any dispatcher and large events arrive in order", {
+  tags: ["long"],
+}, async () => {
+  const { client, node } = await startScene();
+  const seen = await listen(client);
+  const large = Array.from({ length: 100_000 }, (_, i) => i);
+  for (const event of [large, toTerm(struct("App.Order", { id: 1 })), tuple(atom("$gen_cast"), 2)])
+    node.send(WORKER, dispatched(event, "App.Dispatcher"));
+  await expect.poll(() => seen.slice(1)).toEqual([{ __struct__: "App.Order", id: 1 }, ["$gen_cast", 2]]);
+  expect(seen[0]).toHaveLength(large.length);
+});
 
-  it("a client that does not read gets a gap, and delays nobody", { tags: ["long"] }, async () => {
-    const { scene, client, pubSub } = await startScene({ boundary, limits: { maxBroadcastBytes: 2 ** 20 } });
-    const other = await scene.client();
-    const [slow, quick] = [await listen(client), await listen(other)];
-    const connection = client.node.connection(atom("a@127.0.0.1"))!;
-    connection.pause();
-    for (let i = 0; i < 60; i++) {
-      pubSub.broadcast("orders:1", Buffer.alloc(400_000, 255));
-      await expect.poll(() => quick.length, { interval: 1 }).toBe(i + 1);
-    }
-    await other.call(":app", "run", [1], LONG);
-    connection.resume();
-    await expect.poll(() => slow.at(-1) === "gap").toBe(true);
-    expect(quick.includes("gap")).toBe(false);
-    pubSub.broadcast("orders:1", "later");
-    await expect.poll(() => slow.at(-1)).toBe("later");
-  });
+it("a client that does not read gets a gap, and delays nobody", { tags: ["long"] }, async () => {
+  const { scene, client, pubSub } = await startScene({ boundary, limits: { maxBroadcastBytes: 2 ** 20 } });
+  const other = await scene.client();
+  const [slow, quick] = [await listen(client), await listen(other)];
+  const connection = client.node.connection(atom("a@127.0.0.1"))!;
+  connection.pause();
+  for (let i = 0; i < 60; i++) {
+    pubSub.broadcast("orders:1", Buffer.alloc(400_000, 255));
+    await expect.poll(() => quick.length, { interval: 1 }).toBe(i + 1);
+  }
+  await other.call(":app", "run", [1], LONG);
+  connection.resume();
+  await expect.poll(() => slow.at(-1) === "gap").toBe(true);
+  expect(quick.includes("gap")).toBe(false);
+  pubSub.broadcast("orders:1", "later");
+  await expect.poll(() => slow.at(-1)).toBe("later");
 });
 
 it.each([

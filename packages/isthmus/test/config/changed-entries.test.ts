@@ -26,7 +26,7 @@ routes:
 
 async function start(options: object) {
   const names = { shop: ["shop1"], billing: ["billing1", "billing2"] };
-  const clusters = await startTestClusters({ boundary: "strict", clusters: names, ...options });
+  const clusters = await startTestClusters({ clusters: names, ...options });
   onTestFinished(() => clusters.close());
   return clusters;
 }

@@ -57,11 +57,7 @@ describe("a configuration", () => {
     expect(files).toEqual([file]);
     expect(strategies.get("shop")).toEqual(new Map());
     expect(addresses).toEqual(new Map());
-    expect(warnings.map(({ key }) => key)).toEqual([
-      "boundary",
-      "clusters.shop.cookie",
-      "clusters.billing.cookie",
-    ]);
+    expect(warnings.map(({ key }) => key)).toEqual(["clusters.shop.cookie", "clusters.billing.cookie"]);
     expect(rest).toEqual({
       certificates: [],
       mirrors: [],
@@ -69,7 +65,6 @@ describe("a configuration", () => {
       limits: {},
       pairs: [],
       policy: [],
-      policyMode: "enforce",
       watch: false,
       routes: [{ from: "shop", to: "billing", name: "orders", nodes: ["billing1@10.0.1.21"] }],
       log: { level: "info", format: "auto" },
@@ -134,17 +129,16 @@ shutdown: { drain_seconds: 0 }
   });
 
   it("has rules, in which a list of one may be written as a string", async () => {
-    const { policy, policyMode, watch } = await parse(`${SMALL}
+    const { policy, watch } = await parse(`${SMALL}
 policy:
   - { id: first, action: deny, from: shop, from_nodes: ["shop1@*"], to_nodes: b*, names: orders, operations: cast }
   - { action: allow, pid: true, operations: [exit, send], funs: true, audit: true }
   - { action: allow, from: [shop], to: billing, rpc: "orders:lookup/1", nodes: billing1@10.0.1.21, balance: round_robin }
   - { action: allow, names: ["*"], max_bytes: "1000", rate: { per_second: 10 } }
   - { action: deny }
-policy_mode: log
 watch_config: true
 `);
-    expect({ policyMode, watch }).toEqual({ policyMode: "log", watch: true });
+    expect(watch).toBe(true);
     expect(policy).toEqual([
       {
         id: "first",

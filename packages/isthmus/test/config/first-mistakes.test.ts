@@ -6,7 +6,7 @@ const [NEW, OLD] = ["new-cookie-0123456789", "old-cookie-0123456789"];
 const env = { NEW, OLD, BOTH: `${NEW},${OLD}`, EMPTY: "" };
 
 function parse({ cookie = "${NEW}", shop = "", route = "", top = "", withoutSecrets = false }) {
-  const text = `boundary: strict
+  const text = `
 clusters:
   shop:
     node: to_billing@10.0.0.5

@@ -8,7 +8,7 @@ import { Policy } from "../../../bridge/src/policy/policy.ts";
 import { parseConfig } from "../../src/config/config.ts";
 import { refusalOf } from "./support.ts";
 
-const HEAD = `boundary: strict
+const HEAD = `
 clusters:
   shop: { node: to_billing@h, cookie: a-long-cookie-of-shop }
   billing: { node: to_shop@h, cookie: a-long-cookie-of-billing }
@@ -142,7 +142,6 @@ describe("a list and its single routes", () => {
     const secret = "a-long-secret-that-both-sites-know";
     const sites = { north: { secret, connect: "ws://north:1" }, south: { secret, connect: "ws://south:1" } };
     return JSON.stringify({
-      boundary: "strict",
       clusters: {
         shop: cluster("shop", { site: "north", joins: "billing" }),
         billing: cluster("billing", { site: "south", joins: "shop" }),

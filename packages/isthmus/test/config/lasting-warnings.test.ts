@@ -9,7 +9,6 @@ const env = { SHOP: "Xhd7dhJ3kd9Q", BILLING: "Kd82hdUz73hw", SECRET: "0123456789
 const options = { file: "isthmus.yaml", env, withoutSecrets: true };
 
 interface Parts {
-  readonly boundary?: string;
   readonly cookie?: string;
   /** More keys of each cluster. */
   readonly shop?: string;
@@ -18,8 +17,8 @@ interface Parts {
 }
 
 async function warningsOf(more: string, parts: Parts = {}): Promise<readonly ConfigProblem[]> {
-  const { boundary = "boundary: strict", cookie = '"${SHOP}"', shop = "", billing = "" } = parts;
-  const text = `${boundary}
+  const { cookie = '"${SHOP}"', shop = "", billing = "" } = parts;
+  const text = `
 clusters:
   shop: { node: to_billing@10.0.0.5, cookie: ${cookie}, ${shop} }
   billing: { node: to_shop@10.0.0.5, cookie: "\${BILLING}", ${billing} }
@@ -35,28 +34,18 @@ const check = async (more: string, parts?: Parts): Promise<string[]> => named(aw
 const FUNCTION = "routes: [{ from: shop, to: billing, function: Billing.Api.charge/1, nodes: billing* }]";
 const UNTRUSTED = { shop: "untrusted: true" };
 
-describe("no_boundary", () => {
+describe("a mode that no longer exists", () => {
   it.each([
-    FUNCTION,
-    "groups: [{ from: shop, to: billing, groups: orders }]",
-    "mirrors: [{ from: shop, to: billing }]",
-    "policy: [{ action: allow, from: shop, to: billing, rpc: Billing.Api.charge/1, nodes: billing* }]",
-  ])("is reported for %s, until the file chooses or accepts", async (entry) => {
-    const warnings = await warningsOf(entry, { boundary: "" });
-    expect(named(warnings)).toEqual(["no_boundary boundary"]);
-    expect(warnings[0]!.message).toContain("boundary: log");
-
-    for (const boundary of ["standard", "log", "strict"])
-      expect(await check(entry, { boundary: `boundary: ${boundary}` })).toEqual([]);
-    expect(await check(entry, { boundary: "accept_warnings: no_boundary" })).toEqual([]);
+    ["boundary: standard", /boundary can only be strict.*First run Isthmus 0.12 with boundary: log/],
+    ["boundary: log", /boundary can only be strict/],
+    ["policy_mode: log", /policy_mode no longer exists.*Delete it/],
+    ["policy_mode: enforce", /policy_mode no longer exists/],
+  ])("%s is refused", async (line, message) => {
+    await expect(check(`${line}\n${FUNCTION}`)).rejects.toThrow(message);
   });
 
-  it.each([
-    "",
-    "policy: [{ action: deny, to: billing }]",
-    `pairs: [{ clusters: [shop, billing], trust: full, accept_warnings: full_trust }]\n${FUNCTION}`,
-  ])("is not reported where a boundary would change nothing: %j", async (entry) => {
-    expect(await check(entry, { boundary: "" })).toEqual([]);
+  it("does not include boundary: strict, which a rollback needs", async () => {
+    expect(await check(`boundary: strict\n${FUNCTION}`)).toEqual([]);
   });
 });
 
@@ -157,10 +146,11 @@ describe("the warning about logout topics", () => {
   it.each(["user*", "user_s*", "admins_socket*"])(
     "ends with the exception that it shows for %s",
     async (topic) => {
-      for (const parts of [UNTRUSTED, { boundary: "boundary: standard" }]) {
-        for (const { message } of await warningsOf(pubSub(`topics: "${topic}"`), parts)) {
+      const keys = `topics: "${topic}", dispatchers: Phoenix.Channel.Server`;
+      for (const parts of [UNTRUSTED, {}]) {
+        for (const { message } of await warningsOf(pubSub(keys), parts)) {
           const [shown] = /"\w+:\*"/.exec(message)!;
-          expect(await check(pubSub(`topics: "${topic}", except_topics: ${shown}`), parts)).toEqual([]);
+          expect(await check(pubSub(`${keys}, except_topics: ${shown}`), parts)).toEqual([]);
         }
       }
       expect(await check(pubSub(`topics: "${topic}"`), UNTRUSTED)).toHaveLength(1);
@@ -169,20 +159,20 @@ describe("the warning about logout topics", () => {
 });
 
 it.each([
-  ["standard", ["open_pid routes[0]"]],
-  ["log", ["open_pid routes[0]"]],
-  ["strict", []],
-])("a server's rate under boundary: %s gets %j", async (boundary, expected) => {
+  ["", []],
+  ["policy: [{ action: allow, pid: true }]", ["open_pid routes[0]", "open_pid policy[0].pid"]],
+])("a server's rate beside %j gets %j", async (policy, expected) => {
   const route =
     "routes: [{ from: shop, to: billing, name: orders, nodes: billing*, rate: { per_second: 1 } }]";
-  expect(await check(route, { boundary: `boundary: ${boundary}` })).toEqual(expected);
+  expect(await check(`${route}\n${policy}`)).toEqual(expected);
 });
 
 describe("untrusted_server", () => {
   const group = (keys: string): string => `groups: [{ from: shop, to: billing, ${keys} }]`;
   const pubSub = (operations: string): string =>
     group(`phoenix_pubsub: Shop.PubSub, topics: "orders:*", operations: ${operations}`);
-  const pids = (keys: string): string => `${FUNCTION}\npolicy: [{ pid: true, ${keys} }]`;
+  const pids = (keys: string): string =>
+    `${FUNCTION}\npolicy: [{ pid: true, ${keys}, accept_warnings: open_pid }]`;
 
   it.each([
     [group("groups: ledgers"), "groups[0].groups"],

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
 
-const CLUSTERS = `boundary: standard
+const CLUSTERS = `
 clusters:
   shop: { node: bridge@10.0.0.5, cookie: Xhd7dhJ3kd9Q }
   billing: { node: billing_bridge@10.0.0.5, cookie: Kd82hdUz73hw }

@@ -3,8 +3,7 @@ import { describe, expect, it } from "vitest";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { parseConfig } from "../../src/config/config.ts";
 
-const CLUSTERS = `accept_warnings: no_boundary
-clusters:
+const CLUSTERS = `clusters:
   shop: { node: bridge@10.0.0.5, cookie: "\${SHOP}" }
   partner: { node: partner_bridge@10.0.0.5, cookie: "\${PARTNER}" }
 `;
@@ -15,29 +14,35 @@ const load = (keys: string, more = "") =>
   });
 const warnings = async (keys: string, more = "") => (await load(keys, more)).warnings.map(({ name }) => name);
 
+const TRACKER = "structs: Phoenix.Tracker.State";
+
 describe("the entry of a PubSub", () => {
-  it("has a warning unless it says which topics cross", async () => {
-    expect(await warnings("phoenix_pubsub: Shop.PubSub")).toEqual(["all_topics"]);
-    expect(await warnings("phoenix_pubsub: Shop.PubSub, dispatchers: My.Dispatcher")).toEqual(["all_topics"]);
-    for (const key of ['topics: "*"', "except_topics: a"])
-      expect(await warnings(`phoenix_pubsub: Shop.PubSub, ${key}`)).toEqual([]);
+  it.each(["", ", dispatchers: My.Dispatcher", ", except_topics: a"])(
+    "needs topics beside %j",
+    async (keys) => {
+      await expect(load(`phoenix_pubsub: Shop.PubSub${keys}`)).rejects.toThrow(
+        "Add the topics that may cross",
+      );
+    },
+  );
+
+  it("needs no topics under full trust", async () => {
+    const pairs = "pairs: [{ clusters: [shop, partner], trust: full, accept_warnings: full_trust }]";
+    expect(await warnings("phoenix_pubsub: Shop.PubSub", pairs)).toEqual([]);
   });
 
-  it("accepts mode: members only without them", async () => {
-    await load("phoenix_pubsub: Shop.PubSub, mode: members");
-    await expect(load("phoenix_pubsub: Shop.PubSub, mode: members, topics: a")).rejects.toThrow(
-      "cannot be combined with mode: members",
-    );
+  it("cannot have mode: members, and no other entry can have topics", async () => {
+    await expect(load("phoenix_pubsub: Shop.PubSub, mode: members")).rejects.toThrow("Remove mode: members");
     await expect(load("groups: news, topics: a")).rejects.toThrow("only to an entry with phoenix_pubsub");
   });
 
   it.each(['":my_pubsub"', "my_pubsub"])("may be named %s", async (name) => {
-    const { groups } = await load(`phoenix_pubsub: ${name}`);
+    const { groups } = await load(`phoenix_pubsub: ${name}, topics: a`);
     expect(groups[0]!.groups[0]).toBe("'Elixir.my_pubsub.Adapter'");
   });
 
   const excluding = (topic: string) =>
-    warnings(`phoenix_pubsub: Shop.PubSub, except_topics: ${JSON.stringify(topic)}`);
+    warnings(`phoenix_pubsub: Shop.PubSub, topics: "orders:*", except_topics: ${JSON.stringify(topic)}`);
 
   it.each([
     "!users:*",
@@ -92,9 +97,9 @@ describe("the entry of a PubSub", () => {
   });
 
   it("accepts an empty list of topics, and a wildcard in dispatchers", async () => {
-    expect((await load("phoenix_pubsub: Shop.PubSub, presence: true, topics: []")).groups[0]!.topics).toEqual(
-      [],
-    );
+    expect(
+      (await load(`phoenix_pubsub: Shop.PubSub, presence: true, topics: [], ${TRACKER}`)).groups[0]!.topics,
+    ).toEqual([]);
     expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: Shop.*")).toEqual([]);
     expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: a, dispatchers: "*"')).toEqual([
       "all_dispatchers",
@@ -109,13 +114,13 @@ describe("the entry of a PubSub", () => {
   });
 
   it("says that the presences of all topics cross", async () => {
-    const config = await load("phoenix_pubsub: Shop.PubSub, topics: a, presence: true");
+    const config = await load(`phoenix_pubsub: Shop.PubSub, topics: a, presence: true, ${TRACKER}`);
     expect(describeConfig(config)).toMatch(/presences +of all topics cross/);
   });
 
   it("warns about a rule that takes a topic for a group", async () => {
     const rule = 'policy: [{ action: deny, groups: "users_sessions:*" }]';
-    expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: "*"', rule)).toEqual(["no_effect"]);
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a", rule)).toEqual(["no_effect"]);
   });
 });
 

@@ -11,13 +11,10 @@ const SAFE = `clusters:
 `;
 const env = { SHOP: "Xhd7dhJ3kd9Q", BILLING: "Kd82hdUz73hw", TRUNK: "0123456789abcdef0" };
 
-/** It comes last, so that the other lines keep their numbers. */
-const STANDARD = "\nboundary: standard\n";
-
 const shown = ({ warnings }: BridgeConfig): string[] =>
   warnings.map(({ line, key, message }) => `${line} ${key} ${message}`);
 const warningsOf = async (more: string, clusters = SAFE): Promise<string[]> =>
-  shown(await parseConfig(clusters + more + STANDARD, { file: "isthmus.yaml", env }));
+  shown(await parseConfig(clusters + more, { file: "isthmus.yaml", env }));
 
 /** A rule that allows a name needs a route or a mirror to have any effect. */
 const withMirrors = (text: string): string =>
@@ -25,7 +22,7 @@ const withMirrors = (text: string): string =>
 
 describe("accept_warnings", () => {
   const pair = (more: string) => `{ clusters: [shop, billing], trust: full${more} }`;
-  const load = (more: string) => parseConfig(SAFE + more + STANDARD, { file: "isthmus.yaml", env });
+  const load = (more: string) => parseConfig(SAFE + more, { file: "isthmus.yaml", env });
 
   it("accepts one warning for one entry", async () => {
     const route = (name: string, more = "") =>
@@ -46,9 +43,7 @@ describe("accept_warnings", () => {
   });
 
   it("at the top of the file, accepts only the warnings about keys at the top", async () => {
-    const { warnings } = await load(
-      `accept_warnings: [log_mode, full_trust]\npolicy_mode: log\npairs: [${pair("")}]\n`,
-    );
+    const { warnings } = await load(`accept_warnings: full_trust\npairs: [${pair("")}]\n`);
     expect(warnings.map(({ name }) => name)).toEqual(["full_trust"]);
   });
 
@@ -62,7 +57,7 @@ describe("accept_warnings", () => {
 describe("access that a configuration allows", () => {
   it("causes no warning when names are complete", async () => {
     expect(
-      await warningsOf(`routes: [{ from: shop, to: billing, name: "orders_*", node: b@10.0.0.7 }]
+      await warningsOf(`routes: [{ from: shop, to: billing, name: "orders_*", node: b@10.0.0.7, accept_warnings: name_pattern }]
 policy: [{ action: deny, to: billing, names: "*", operations: cast }, { action: allow, names: orders_ui }]
 admin: {}
 `),
@@ -71,21 +66,24 @@ admin: {}
 
   it.each([
     [
-      'routes: [{ from: shop, to: billing, name: "*", node: b@10.0.0.7 }]',
+      'routes: [{ from: shop, to: billing, name: "*", node: b@10.0.0.7, accept_warnings: name_pattern }]',
       "routes[0].name opens every registered name",
     ],
     [
       "routes: [{ from: shop, to: billing, name: rex, node: b@10.0.0.7 }]",
       "routes[0].name opens rex, which is one of OTP's own processes",
     ],
-    ['policy: [{ action: allow, names: "*" }]', "policy[0].names opens every registered name"],
+    [
+      'policy: [{ action: allow, names: "*", accept_warnings: name_pattern }]',
+      "policy[0].names opens every registered name",
+    ],
     [
       "policy: [{ action: allow, names: [orders, init] }]",
       "policy[0].names[1] opens init, which is one of OTP's own processes",
     ],
     ["admin: { listen: { host: 0.0.0.0 } }", "admin.listen.host shows the bridge's status to everyone"],
     [
-      "policy: [{ action: allow, from: shop, from_nodes: admin@*, pid: true }]",
+      "policy: [{ action: allow, from: shop, from_nodes: admin@*, pid: true, accept_warnings: open_pid }]",
       "policy[0].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name.",
     ],
     [
@@ -97,7 +95,7 @@ admin: {}
       "mirrors[0].as shows real node names to billing, whose nodes may then dial",
     ],
     [
-      "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, topics: a, presence: true }]",
+      "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, topics: a, structs: Phoenix.Tracker.State, presence: true }]",
       "groups[0].presence shows real node names to shop and billing, whose nodes may then dial",
     ],
     [
@@ -114,7 +112,7 @@ admin: {}
 
   it.each([
     [
-      "policy: [{ action: allow, from: shop, to: billing, pid: true, operations: [call, exit, spawn] }]",
+      "policy: [{ action: allow, from: shop, to: billing, pid: true, accept_warnings: open_pid, operations: [call, exit, spawn] }]",
       "policy[0].operations[1] includes exit, which lets shop kill processes in billing, using any pid",
       "policy[0].operations[2] includes spawn, which lets shop run any code in billing",
     ],
@@ -138,10 +136,6 @@ admin: {}
       'groups: [{ from: shop, to: billing, groups: "*" }]',
       "groups[0].groups lets shop see and send to the members of every group in billing",
     ],
-    [
-      "policy_mode: log",
-      "policy_mode is set to log, so the bridge forwards signals even if the rules deny them.",
-    ],
     ["admin: { listen: { port: 4369 } }", "admin.listen.port is the port of epmd on this machine."],
     [
       "mirrors: [{ from: shop, to: billing, ports: 4300-4400 }]",
@@ -155,7 +149,7 @@ admin: {}
 
   it("causes no warning for a rule that has mode: log, or names one function", async () => {
     for (const rule of [
-      "{ action: allow, mode: log, pid: true, operations: [spawn] }",
+      "{ action: allow, mode: log, pid: true, accept_warnings: open_pid, operations: [spawn] }",
       "{ action: allow, to: billing, rpc: 'System.version/0', operations: [call, spawn], nodes: b@10.0.0.7 }",
       "{ action: deny, operations: [exit, spawn] }",
     ])
@@ -279,7 +273,7 @@ describe("a probable mistake", () => {
   it("is a rule that denies everything that a route allows; the summary shows it", async () => {
     const route = "routes: [{ from: shop, to: billing, name: orders, node: b@10.0.0.7 }]\n";
     const parse = (rule: string) =>
-      parseConfig(`${SAFE}${route}policy: [${rule}]${STANDARD}`, { file: "isthmus.yaml", env });
+      parseConfig(`${SAFE}${route}policy: [${rule}]`, { file: "isthmus.yaml", env });
     const denied = await parse("{ id: closed, action: deny, to: billing }");
     expect(shown(denied)).toEqual([
       "4 routes[0] allows nothing: closed denies it, and rules come before routes. Remove the route or the rule.",
@@ -296,7 +290,10 @@ describe("a probable mistake", () => {
 
   it("is a rule that denies a misspelt name", async () => {
     const routes = ["Billing.Secrets", "Billing.Orders", "ledger_*"]
-      .map((name) => `{ from: shop, to: billing, name: ${name}, node: b@10.0.0.7 }`)
+      .map(
+        (name) =>
+          `{ from: shop, to: billing, name: ${name}, node: b@10.0.0.7, accept_warnings: name_pattern }`,
+      )
       .join(", ");
     const names = "[Billing.Secrest, Billing.Invoices, Billing.Users, ledger_1]";
     expect(await warningsOf(`routes: [${routes}]\npolicy: [{ action: deny, names: ${names} }]\n`)).toEqual([

@@ -125,7 +125,6 @@ describe("keys", () => {
   - { from: shop, to: billing, name: '{:via, Registry, {Billing.Registry, "rates"}}', as: rates, nodes: "billing*", weight: 9, priority: 1 }
 pool: {}
 silent_after_ms: 0
-boundary: standard
 `);
     expect(config).toMatchObject({
       routes: [

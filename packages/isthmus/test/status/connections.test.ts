@@ -182,14 +182,9 @@ describe("a failure names its caller", () => {
     return scene.overview().problems[0]!.where;
   }
 
-  it.each(["strict", "standard"])(
-    "if one of several causes all of it, with the %s boundary",
-    async (boundary) => {
-      expect(await failFor(["shop2"], ["shop1", "shop2"], { boundary })).toMatch(
-        /^from shop2@shop on billing/,
-      );
-    },
-  );
+  it("if one of several causes all of it", async () => {
+    expect(await failFor(["shop2"], ["shop1", "shop2"])).toMatch(/^from shop2@shop on billing/);
+  });
 
   it("but not if several fail, or if no other node calls", async () => {
     expect(await failFor(["shop1", "shop2"], ["shop1", "shop2"])).toMatch(/^on billing/);
