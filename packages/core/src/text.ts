@@ -4,16 +4,15 @@ import { coreError } from "./errors.ts";
 
 /**
  * Reads a charlist, a binary, or a nested list of both, like Elixir's `IO.chardata_to_string/1`. Erlang
- * functions return most text as charlists, which arrive as arrays of numbers. A binary that is not UTF-8 is
- * read as Latin-1. An atom gives its name.
+ * functions return most text as charlists, which arrive as arrays of numbers. An atom gives its name.
  * @example `toText([50, 57]) // "29"`
- * @throws IsthmusError `TEXT_EXPECTED`
+ * @throws IsthmusError `TEXT_EXPECTED`, also for bytes that are not UTF-8
  */
 export function toText(term: Term): string {
   if (term instanceof Atom || typeof term === "boolean") return String(term);
   if (typeof term === "number") throw notText();
   try {
-    return charsText(term, false);
+    return charsText(term, "strict");
   } catch {
     throw notText();
   }
@@ -27,6 +26,6 @@ export function charlist(text: string): number[] {
 function notText(): Error {
   return coreError(
     "TEXT_EXPECTED",
-    "The term is not a charlist, a binary or an atom. Print it with inspectTerm to see what it is.",
+    "The term is not a charlist, a UTF-8 binary or an atom. Print it with inspectTerm to see what it is.",
   );
 }

@@ -16,3 +16,15 @@ it("writes a charlist of code points", () => expect(charlist("ü😀")).toEqual(
 it.each([[50], [tuple(50)], [[-1]], [[1.5]], [[true]]])("refuses %o", (term) => {
   expect(() => toText(term)).toThrow(expect.objectContaining({ code: "TEXT_EXPECTED" }));
 });
+
+it("reads a character that is split between binaries, and keeps a byte order mark", () => {
+  expect(toText([Buffer.of(0x67, 0x72, 0xc3), [Buffer.of(0xbc, 0x6e)]])).toBe("grün");
+  expect(toText(Buffer.from("\ufeffa"))).toBe("\ufeffa");
+});
+
+it.each([[Buffer.of(0xe4)], [[Buffer.of(0xc3), 97, Buffer.of(0xbc)]]])(
+  "does not guess the encoding of %o",
+  (term) => {
+    expect(() => toText(term)).toThrow(expect.objectContaining({ code: "TEXT_EXPECTED" }));
+  },
+);

@@ -33,7 +33,7 @@ export function formatText(format: Term, args: Term): string {
       throw formatError("a width or precision is too large");
     return value;
   };
-  const source = format instanceof Atom ? format.text : charsText(format, false);
+  const source = format instanceof Atom ? format.text : charsText(format);
   let text = "";
   let at = 0;
   for (const match of source.matchAll(DIRECTIVE)) {
@@ -121,7 +121,7 @@ function directive(control: string, field: Field, next: () => Term): string {
     case "s": {
       const value = next();
       const text =
-        value instanceof Atom || typeof value === "boolean" ? textOf(value) : charsText(value, !unicode);
+        value instanceof Atom || typeof value === "boolean" ? textOf(value) : stringArgument(value, unicode);
       if (!unicode && /[^\0-\u00ff]/.test(text))
         throw formatError("the argument of ~s has characters outside Latin-1, which need ~ts");
       return string(text, field);
@@ -141,7 +141,7 @@ function directive(control: string, field: Field, next: () => Term): string {
     case "X": {
       const value = integer(next(), field.precision ?? 10, control === "x" ? "b" : "B");
       const prefix = next();
-      const before = prefix instanceof Atom ? prefix.text : charsText(prefix, false);
+      const before = prefix instanceof Atom ? prefix.text : charsText(prefix);
       return adjusted(
         value.startsWith("-") ? `-${before}${value.slice(1)}` : before + value,
         field.width,
@@ -159,25 +159,42 @@ function directive(control: string, field: Field, next: () => Term): string {
   }
 }
 
+/** The text for `~s` or `~ts`. With `~ts`, `io_lib` itself reads a binary that is not UTF-8 as Latin-1. */
+function stringArgument(value: Term, unicode: boolean): string {
+  const isLatin1 = !unicode || (isBytes(value) && !isUtf8(value));
+  return charsText(value, isLatin1 ? "latin1" : "unicode");
+}
+
 function textOf(value: Atom | boolean): string {
   return value instanceof Atom ? value.text : String(value);
 }
 
 /**
- * Converts Erlang chardata (nested lists of code points and binaries) to a string.
- * @param latin1 whether binaries are Latin-1 instead of UTF-8
+ * How the binaries in chardata are read. Bytes that are not UTF-8 are an error with `"strict"`, and become
+ * U+FFFD with `"unicode"`.
+ */
+export type CharsEncoding = "latin1" | "unicode" | "strict";
+
+/**
+ * Converts Erlang chardata (nested lists of code points and binaries) to a string. A character may be split
+ * between two binaries.
  * @throws Error if the term is not chardata
  */
-export function charsText(chars: Term, latin1: boolean): string {
+export function charsText(chars: Term, encoding: CharsEncoding = "unicode"): string {
+  const decoder = new TextDecoder("utf-8", { fatal: encoding === "strict", ignoreBOM: true });
   const parts: string[] = [];
+  let isDecoding = false;
   // Avoid recursion, because each append to an iolist nests it one level deeper.
   const pending = [chars];
   for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
-    if (typeof item === "number") parts.push(codePoint(item));
-    else if (typeof item === "string") parts.push(item);
-    else if (isBytes(item))
-      parts.push(Buffer.from(item).toString(latin1 || !isUtf8(item) ? "latin1" : "utf8"));
-    else if (Array.isArray(item) || item instanceof ImproperList) {
+    if (typeof item === "number" || typeof item === "string") {
+      if (isDecoding) parts.push(decoder.decode());
+      isDecoding = false;
+      parts.push(typeof item === "string" ? item : codePoint(item));
+    } else if (isBytes(item)) {
+      isDecoding = encoding !== "latin1";
+      parts.push(isDecoding ? decoder.decode(item, { stream: true }) : Buffer.from(item).toString("latin1"));
+    } else if (Array.isArray(item) || item instanceof ImproperList) {
       const items = item instanceof ImproperList ? [...item.elements, item.tail] : (item as readonly Term[]);
       for (let i = items.length - 1; i >= 0; i--) pending.push(items[i] as Term);
     } else
@@ -187,7 +204,7 @@ export function charsText(chars: Term, latin1: boolean): string {
           : "expected text, but got another kind of term",
       );
   }
-  return parts.join("");
+  return parts.join("") + decoder.decode();
 }
 
 function codePoint(value: Term): string {

@@ -64,7 +64,7 @@ function eventText(event: Term): string {
     if (format !== undefined && Array.isArray(args)) return formatted(format, args);
   }
   try {
-    return charsText(event, false);
+    return charsText(event);
   } catch {
     return termText(event);
   }

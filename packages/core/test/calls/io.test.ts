@@ -105,6 +105,11 @@ describe("the io server", () => {
     expect(text).toBe("ääold 1\n{1}\nab");
   });
 
+  it("joins a split character, and still prints bytes that are not UTF-8", async () => {
+    const { answers, text } = await ask(tuple(put, unicode, [Buffer.of(0xc3), Buffer.of(0xbc, 0xff, 0x61)]));
+    expect([answers, text]).toEqual([[ok], "ü\ufffda"]);
+  });
+
   it("answers unsupported requests with an error", async () => {
     const bad = tuple(put, unicode, [chars("x"), atom("no")]);
     const { answers, text } = await ask(
