@@ -15,13 +15,15 @@ export interface ElixirNode {
 export class ElixirNodes {
   readonly epmd: Epmd;
   readonly #processes: OwnedProcess[] = [];
+  readonly #elixir: string;
 
-  private constructor(epmd: Epmd) {
+  private constructor(epmd: Epmd, elixir: string) {
+    this.#elixir = elixir;
     this.epmd = epmd;
   }
 
-  static async start(): Promise<ElixirNodes> {
-    return new ElixirNodes(await startEpmd());
+  static async start(elixir = "elixir"): Promise<ElixirNodes> {
+    return new ElixirNodes(await startEpmd(), elixir);
   }
 
   /** Starts a node and waits until its script has printed "ready". */
@@ -33,7 +35,7 @@ export class ElixirNodes {
   ): Promise<ElixirNode> {
     const erl = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}";
     const args = ["--name", name, "--cookie", cookie, "--erl", erl, ...options, script];
-    const process = await OwnedProcess.start(name, "elixir", args, {
+    const process = await OwnedProcess.start(name, this.#elixir, args, {
       HOME: fileURLToPath(new URL("../../.test-cache/home", import.meta.url)),
       LC_ALL: "C.UTF-8",
       ERL_LIBS: env.ERL_LIBS ?? "",

@@ -64,7 +64,7 @@ defmodule Isthmus.Worker do
   cluster, a request goes to the least busy replica. Either way, it moves on only if it certainly did not start, so it
   never runs twice. A failed request exits like a `GenServer.call`, with `{reason, location}`. The reason is one of these:
 
-    * `{:js_error, message}` if the handler threw an error
+    * `{:js_error, message}` if the handler threw an error. Through a bridge, the message is only the error's name.
     * `{:unknown_request, name}` if the worker has no such handler
     * `{:not_started, :overloaded}` if there is no room in any queue. A pool's queue also counts as full while it holds
       more than 64 MiB of requests for each program.
@@ -88,7 +88,7 @@ defmodule Isthmus.Worker do
   """
   require Logger
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Ticket}
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Structs, Ticket}
 
   @poll_ms 20
   # How long a supervisor gets to restart a pool before the calls that the pool has dropped fail.
@@ -150,6 +150,10 @@ defmodule Isthmus.Worker do
     * `json: true` sends the arguments and the reply as JSON. Use it for rendering, because fields that a struct hides
       from its JSON encoder then stay hidden. Replies have string keys. A reply that consists of bytes, such as a
       `Buffer`, arrives as a binary. Bytes inside an object or array arrive as `JSON.stringify` writes them, as numbers.
+      The call fails if the reply holds an integer beyond 2^53, or a nested `Map`, `Set` or other instance that JSON
+      would leave empty.
+    * `json: false` sends structs with all their fields. Without `:json`, a request that holds a struct other than a
+      date, a time, a decimal or a set raises an `ArgumentError`.
     * `:json_library` is the module that encodes and decodes. The default is Phoenix's, else `JSON`, else `Jason`.
   """
   @spec call(group, request, timeout | [call_option]) :: term
@@ -179,6 +183,7 @@ defmodule Isthmus.Worker do
     options = Keyword.validate!(options, [:json, :json_library, timeout: 5000])
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
+    if options[:json] == nil, do: Structs.refuse!(request)
     call = %{group: group, message: Json.encode(request, library), window: nil, ticket: Ticket.new()}
     stop = Optional.span(:call, call)
 
@@ -204,6 +209,7 @@ defmodule Isthmus.Worker do
     # Allow more values in batches, well before the handler runs out.
     batch = div(window + 1, 2)
     library = json_library(group, options)
+    if options[:json] == nil, do: Structs.refuse!(request)
 
     open = fn ->
       call = %{group: group, message: Json.encode(request, library), window: window, ticket: Ticket.new()}

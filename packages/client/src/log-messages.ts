@@ -16,6 +16,15 @@ export const CLIENT_LOG = {
       "No node runs the PubSub, or some nodes broadcast through a bridge of the pool that this client does not reach. A subscription's `ready()` waits meanwhile.",
     advice: "Follow the advice in `reason`.",
   },
+  "cannot get a node's events": {
+    meaning:
+      "A node runs the PubSub, but the client cannot connect to it. The subscriptions go on without that node's events, and get a gap from time to time.",
+    advice: 'Let the program reach every node of the cluster, or connect with `subscriptions: "relay"`.',
+  },
+  "event skipped": {
+    meaning: "An event could not be converted to JavaScript. Its subscription gets a gap in its place.",
+    advice: "Follow the advice in `reason`.",
+  },
   "events may be missed": {
     meaning:
       "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",

@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
-import type { CallOptions } from "@isthmus/core";
+import { performance } from "node:perf_hooks";
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
 import { checkSignal, type ObjectShape, requireShape } from "@isthmus/wire/internal";
 
@@ -38,6 +39,12 @@ function hasDeclaredTypes({ timeoutMs = 0, signal }: { timeoutMs?: unknown; sign
   return (
     typeof timeoutMs === "number" && !Number.isNaN(timeoutMs) && (signal === undefined || Boolean(signal))
   );
+}
+
+/** The options with what is left of their timeout. */
+export function remaining(options: CallOptions, startedAt: number): CallOptions {
+  const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
+  return { ...options, timeoutMs: Math.max(1, timeoutMs - (performance.now() - startedAt)) };
 }
 
 /** Turns off the warning about too many listeners, for a signal that many calls may share. */

@@ -4,6 +4,7 @@ defmodule Isthmus.Worker.Error do
 
   `:reason` is the reason with which `Isthmus.Worker.call/3` exits. If the handler threw an error, `:message`, `:name`,
   `:code` and `:stack` are those of the JavaScript error. Otherwise the last three are `nil`.
+  Through a bridge, only `:name` and `:code` are known, and the rest is in the worker's own log.
   """
   require Logger
 

@@ -15,9 +15,6 @@
 // would suspend any other process that sends to the client. All processes are linked to each other and to the
 // client, so they end together.
 
-import { charlist, type HiddenNode } from "@isthmus/core";
-import { type Term, TermMap, type Tuple } from "@isthmus/etf";
-
 /** How many bytes may be on their way to the client. */
 export const WINDOW_BYTES = 512 * 1024;
 /** How many bytes of events a relay holds, for all topics together. */
@@ -31,11 +28,13 @@ const OVERHEAD_BYTES = 128;
 const MAX_TYPICAL_BYTES = 16 * 1024;
 
 /**
+ * A fun of the client's pid, the PubSub's name, and whether the relay has moved.
+ *
  * The client sends `{subscribe, Id, Topic}`, `{unsubscribe, Id}` and `{received, Bytes}`. It gets
  * `{Id, Size, Event}`, `{subscribed, Id}` and `{overflow, Id, Since}`. If the node has no such PubSub server,
  * the relay exits with `missing`.
  */
-const SOURCE = `
+export const RELAY_PROGRAM: string = `
 fun(Client, PubSub, HasMoved) ->
   %% Counter 1 holds the bytes that are buffered or unacknowledged, counter 2 the total that was acknowledged, and
   %% counter 3 the bytes in the topics' mailboxes.
@@ -108,14 +107,3 @@ fun(Client, PubSub, HasMoved) ->
     Control()
   end)()
 end.`;
-
-/**
- * Has `node` evaluate the relay's source.
- * @returns a fun of the client's pid, the PubSub's name, and whether the relay has moved
- */
-export async function relayProgram(own: HiddenNode, node: string, signal: AbortSignal): Promise<Term> {
-  const secondOf = async (module: string, name: string, ...args: Term[]): Promise<Term> =>
-    ((await own.processes.erpc.call(node, module, name, args, { signal })) as Tuple).elements[1] as Term;
-  const tokens = await secondOf("erl_scan", "string", charlist(SOURCE));
-  return secondOf("erl_eval", "exprs", await secondOf("erl_parse", "parse_exprs", tokens), new TermMap());
-}

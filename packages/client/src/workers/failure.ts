@@ -4,6 +4,7 @@ import { atom, type Term, tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 
 const DETAILS = atom("$error");
+const JS_ERROR = atom("js_error");
 const NIL = atom("nil");
 const MAX_TEXT = 16_384;
 
@@ -15,12 +16,15 @@ export class HandlerFailure {
   readonly text: string;
   readonly #name: Term;
   readonly #code: Term;
+  /** Whether the handler has chosen its exit reason with `raise`. */
+  readonly #isRaised: boolean;
 
   constructor(error: unknown) {
     const isRaised = isIsthmusError(error) && error.code === "RAISED";
     const { name, code, message } = (isRaised ? {} : Object(error)) as Record<string, unknown>;
     const isPlainObject = !isRaised && Object(error) === error && typeof message !== "string";
     this.reason = crashReason(isPlainObject ? inspect(error, { breakLength: Infinity }) : error);
+    this.#isRaised = isRaised;
     this.text = isRaised ? describe(this.reason) : bounded(traceOf(error));
     this.#name = typeof name === "string" ? bounded(name) : NIL;
     this.#code =
@@ -33,6 +37,15 @@ export class HandlerFailure {
    */
   withDetails(isLogged: boolean): Term {
     return tuple(DETAILS, this.reason, this.#name, this.#code, this.text, atom(String(isLogged)));
+  }
+
+  /**
+   * The reason for a caller in another cluster. It has only the error's name and code, because a message or a
+   * cause often holds a secret, such as a database's URL.
+   */
+  throughBridge(wantsDetails: boolean): Term {
+    const reason = this.#isRaised ? this.reason : tuple(JS_ERROR, this.#name === NIL ? "Error" : this.#name);
+    return wantsDetails ? tuple(DETAILS, reason, this.#name, this.#code, NIL, true) : reason;
   }
 }
 

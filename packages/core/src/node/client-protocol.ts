@@ -4,7 +4,12 @@
 import { Atom, atom, type Term } from "@isthmus/etf";
 
 /** The version, and the sizes on which both sides must agree. */
-export const CLIENT_PROTOCOL = { version: 1, tokenBytes: 16, topicsPerMessage: 1000 } as const;
+export const CLIENT_PROTOCOL = {
+  version: 1,
+  tokenBytes: 16,
+  topicsPerMessage: 1000,
+  topicBytes: 4000,
+} as const;
 
 /** How well a bridge can serve a client, from best to worst. */
 export const SERVING_STATES = ["ready", "partial", "draining", "unready"] as const;

@@ -52,6 +52,12 @@ export interface SpawnOptions {
    */
   readonly encoded?: boolean;
   /**
+   * Called in place of `onMessage` for a message that exceeds the limits for decoding.
+   * @param head the first elements of the message's tuple, up to the first one that contains other terms
+   * @internal
+   */
+  readonly onRefused?: (head: readonly Term[], node: string) => void;
+  /**
    * Called when the node begins to drain. Servers keep accepting requests until the promise has resolved.
    * @internal
    */

@@ -154,7 +154,7 @@ it("a subscription that the file does not list fails", async () => {
   await expect(client.subscribe("Other", "orders:1").ready()).rejects.toMatchObject({
     code: "PUBSUB_MISSING",
   });
-  expect(bridge.status().denied).toBe(2);
+  expect(bridge.status().denied).toBe(1);
   expect(client.status().subscriptions).toBe(0);
 });
 
