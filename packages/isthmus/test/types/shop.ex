@@ -39,6 +39,7 @@ defmodule MyApp.Catalog do
   @spec find(MyApp.Order.t()) :: tree(MyApp.Order.t())
   def find(order), do: {:leaf, order, :leaf}
 
+  @deprecated "Use carts instead"
   @spec basket() :: basket
   def basket, do: {"", []}
 

@@ -1,12 +1,13 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startBeam } from "../../../../test/support/beam.ts";
 import { command } from "../../../../test/support/bridge-command.ts";
 import { startEpmd } from "../../../../test/support/epmd.ts";
+import { needsOtp, requireOtp } from "../../../../test/support/peers.ts";
 import { userCookie, withNode } from "../../src/running-node.ts";
 import { beamFiles, beamsOfNode, generateTypes } from "../../src/types/generate.ts";
 
@@ -88,6 +89,7 @@ it("generates TypeScript for an Elixir application", async () => {
 
     export interface Modules {
       "MyApp.Catalog": {
+        /** @deprecated Use carts instead */
         basket: () => Opaque<"MyApp.Catalog.basket">;
         between:
           | ((low: number | bigint, title: string, high: number | bigint) => boolean)
@@ -95,7 +97,7 @@ it("generates TypeScript for an Elixir application", async () => {
           | ((title: string) => boolean);
         double:
           | ((value: number | bigint) => number)
-          | ((value: Atom | boolean | null | string) => string[]);
+          | ((value: Atom | boolean | null | string) => (string | boolean | null | string)[]);
         find: (order: MyAppOrderInput) => MyAppCatalogTree;
         "free?": (title: unknown, arg2: unknown) => unknown;
         /** The price of a title, in cents. * / export const no = 1; /* */
@@ -103,7 +105,7 @@ it("generates TypeScript for an Elixir application", async () => {
           | ((title: string, options: KeywordOf<{ currency: AtomOf<"eur"> | AtomOf<"usd">; gross: boolean }> | readonly MyAppCatalogOptionInput[]) => TupleOf<["ok", number]> | TupleOf<["error", "not_found"]>)
           | ((title: string) => TupleOf<["ok", number]> | TupleOf<["error", "not_found"]>);
         schema: (schema: unknown /* Ecto.Schema.t */) => { name: string; size?: number };
-        search: (options: KeywordOf<{ [name: string]: unknown }> | readonly TupleOf<[Atom, unknown]>[], title: readonly number[]) => TupleOf<[string, number]>[];
+        search: (options: KeywordOf<{ [name: string]: unknown }> | readonly TupleOf<[Atom, unknown]>[], title: readonly number[]) => TupleOf<[string | boolean | null, number]>[];
         stock: () => { [name: string]: number };
         visible: () => unknown;
       };
@@ -194,6 +196,82 @@ it("asks a running node for an application, and reports modules without debug in
     await node.stop();
     await epmd.stop();
   }
+});
+
+/** Compiles an Erlang module, and returns its `.beam` file. */
+function erlc(source: string, compiler = "erlc"): string {
+  const out = join(folder, "erlang/odd/ebin");
+  mkdirSync(out, { recursive: true });
+  execFileSync(compiler, ["+debug_info", "-o", out, source]);
+  return join(out, `${basename(source, ".erl")}.beam`);
+}
+const oddTypes = (): string => erlc(fileURLToPath(new URL("odd_types.erl", import.meta.url)));
+
+it("ends for recursive types, and translates arithmetic, any struct and deprecations", async () => {
+  const { text } = await generateTypes(beamFiles([oddTypes()], []), "elixir");
+  expect(text.length).toBeLessThan(100_000);
+  expect(text).toContain("arithmetic: () => TupleOf<[number, number, -1]>;");
+  expect(text).toContain("/** @deprecated use new/0 instead */\n    old:");
+  expect(text).toContain("/** half_old/0 is deprecated. */\n    half_old:");
+
+  const program = `
+import { atom, type Client, keyword, struct, tuple } from "@isthmus/client";
+import type { Modules } from "./odd.ts";
+export async function program(shop: Client<Modules>) {
+  await shop.call("odd_types", "search", [[tuple(atom("any_of"), [tuple(atom("title"), "pen")])]]);
+  await shop.call("odd_types", "search", [keyword({ any_of: keyword({ title: "pen" }) })]);
+  // @ts-expect-error a title is no number
+  await shop.call("odd_types", "search", [keyword({ any_of: keyword({ title: 1 }) })]);
+  const result = await shop.call("odd_types", "any_struct", [struct("Product", { id: 1 })]);
+  await shop.call("odd_types", "any_struct", [result]);
+  return result.__struct__ === "Product";
+}`;
+  expect(compile({ "odd.ts": text, "program.ts": program })).toBe("");
+});
+
+it("writes nested keyword lists once", async () => {
+  const nested = Array.from({ length: 24 }).reduce((inner) => `[{option, ${inner}}]`, "ok");
+  const source = join(folder, "nested.erl");
+  writeFileSync(source, `-module(nested). -export([f/1]). -spec f(${nested}) -> ok. f(_) -> ok.`);
+
+  const { text } = await generateTypes(beamFiles([erlc(source)], []), "elixir");
+  expect(text.length).toBeLessThan(100_000);
+});
+
+it("reads nominal types", async (context) => {
+  needsOtp(context, 29);
+  const source = join(folder, "meters.erl");
+  writeFileSync(
+    source,
+    "-module(meters). -export([f/0]). -nominal t() :: integer(). -spec f() -> t(). f() -> 1.",
+  );
+
+  const { text } = await generateTypes(beamFiles([erlc(source, requireOtp(29).erlc)], []), "elixir");
+  expect(text).toContain("export type Meters = number;");
+});
+
+it("names the atoms that an untrusted cluster needs and the file lacks, and fails for them with --strict", () => {
+  const beam = oddTypes();
+  const run = (atoms: string, ...flags: string[]) => {
+    const file = join(folder, "untrusted.yaml");
+    writeFileSync(
+      file,
+      `clusters:
+  web: { node: to_shop@127.0.0.1, cookie: the-cookie-of-the-web, clients: true, untrusted: true, atoms: [${atoms}] }
+  shop: { node: to_web@127.0.0.1, cookie: the-cookie-of-the-shop }
+routes:
+  - { from: web, to: shop, function: "odd_types:save/1", nodes: "shop*", rate: { per_second: 10 } }
+`,
+    );
+    return spawnSync(process.execPath, [command, "types", beam, "--config", file, ...flags], {
+      encoding: "utf8",
+    });
+  };
+
+  const lacking = "odd_types.save/1 need atoms that the cluster web may not send: :USD, brand, on, token.";
+  expect(run("id")).toMatchObject({ status: 0, stderr: expect.stringContaining(lacking) });
+  expect(run("id", "--strict").status).toBe(1);
+  expect(run("id, :USD, brand, on, token", "--strict")).toMatchObject({ status: 0, stderr: "" });
 });
 
 it("rejects a path without compiled modules", () => {
