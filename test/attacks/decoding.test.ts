@@ -2,6 +2,7 @@
 // sends only what its receiver can read; a sender of anything else harms itself at most.
 import type { PolicyRule } from "@isthmus/bridge";
 import { expect, it } from "vitest";
+import { FUNS } from "../support/open-pids.ts";
 import {
   atom,
   binary,
@@ -274,9 +275,9 @@ eachArena(
   {
     "what is legal crosses, OTP 27": {
       otp: 27,
-      policy: [{ action: "allow", pid: true, operations: ["io"] }],
+      policy: [{ action: "allow", pid: true, operations: ["io"] }, ...FUNS],
     },
-    "what is legal crosses, OTP 25 to 27": { otp: 25, otpTarget: 27 },
+    "what is legal crosses, OTP 25 to 27": { otp: 25, otpTarget: 27, policy: FUNS },
   },
   (arena, { otp, otpTarget }) => {
     const attacker = (code: string) => arena().attacker.eval(code, { timeoutMs: 60_000 });

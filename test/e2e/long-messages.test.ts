@@ -34,7 +34,11 @@ describe("messages up to max_message_bytes", () => {
     expect(await near(same(ORDERS, "1 bsl 4000000"))).toBe("true");
     const nested = (depth: number): string => `lists:foldl(fun(_, L) -> [L] end, [], lists:seq(1, ${depth}))`;
     expect(await near(same(ORDERS, nested(50_000)))).toBe("true");
-    expect(await near(same(ORDERS, "lists:duplicate(20000000, [])"))).toBe("true");
+    expect(await near(same(ORDERS, "lists:duplicate(4000000, [])"))).toBe("true");
+    // The boundary does not search a request of more than five million terms.
+    expect(
+      await near(outcome(`gen_server:call(${ORDERS}, {look, lists:duplicate(6000000, [])}, infinity)`)),
+    ).toBe("noproc");
     expect(await near(outcome(`gen_server:call(${ORDERS}, {look, ${nested(1_200_000)}}, infinity)`))).toBe(
       "system_limit",
     );

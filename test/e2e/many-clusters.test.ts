@@ -1,7 +1,8 @@
-import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
+import type { Bridge, BridgeOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { startAdapted } from "../support/open-pids.ts";
 import { until } from "../support/two-clusters.ts";
 
 const stops: (() => Promise<void>)[] = [];
@@ -42,7 +43,7 @@ async function startCluster(id: string): Promise<Cluster> {
 }
 
 async function start(options: BridgeOptions): Promise<Bridge> {
-  const bridge = await startBridge(options);
+  const bridge = await startAdapted(options);
   stops.push(() => bridge.close());
   await until(
     () => bridge.status().clusters.every(({ connected }) => connected.length > 0),

@@ -54,7 +54,9 @@ describe.each(
     expect(await near(`rpc:call(${BRIDGE}, erlang, node, [])`)).toBe("'b1@127.0.0.1'");
     expect(await near(`erpc:call(${BRIDGE}, lists, nth, [2, [a, self(), c]]) =:= self()`)).toBe("true");
     expect(await near(`P = erpc:call(${BRIDGE}, erlang, self, []), node(P)`)).toBe(BRIDGE);
-    expect(await near(`catch erpc:call(${BRIDGE}, erlang, throw, [ball])`)).toBe("ball");
+    expect(
+      await near(`try erpc:call(${BRIDGE}, erlang, throw, [ball]) catch error:{exception, T, _} -> T end`),
+    ).toBe("nocatch");
     expect(
       await near(`try erpc:call(${BRIDGE}, erlang, error, [why]) catch error:{exception, R, _} -> R end`),
     ).toBe("why");

@@ -195,8 +195,7 @@ eachOtp(
         to,
         operation: "cast",
         target: "orders",
-        rule: "routes[0]",
-        reason: "contains a fun, which needs a rule with funs: true",
+        reason: expect.stringContaining("the boundary denies funs"),
       });
       expect(JSON.stringify(clusters.lines)).not.toContain("owned");
     });
@@ -221,8 +220,8 @@ describe("a policy", () => {
     });
     expect(await near(`{sys:suspend(${ORDERS}), sys:resume(${ORDERS})}`)).toBe("{ok,ok}");
     await near(`gen_server:cast(${ORDERS}, {note, fun() -> 1 end})`);
-    // the answer, with a fun in it, may not cross
-    expect(await near(`catch gen_server:call(${ORDERS}, notes, infinity)`)).toMatch(/^\{'EXIT',\{refused,/);
+    // the fun may not come back
+    expect(await near(`gen_server:call(${ORDERS}, notes, infinity)`)).toBe('[<<"#Function<removed>">>]');
     expect(await clusters.b.eval("[F] = gen_server:call(orders, notes), F()")).toBe("1");
     await near(`W = gen_server:call(${ORDERS}, {spawn_worker}), true = group_leader(self(), W)`);
     await until(
@@ -361,7 +360,7 @@ describe("a policy", () => {
       "[P ! {stop, {custom, fun() -> ok end}} || P <- processes(), {current_function, {isthmus_orders, worker, 0}} <- [process_info(P, current_function)]], ok",
     );
     expect(await near("receive {'DOWN', R, process, W, Why} -> Why after 5000 -> nothing end")).toBe(
-      "refused",
+      '{custom,<<"#Function<removed>">>}',
     );
   });
 
@@ -388,10 +387,6 @@ describe("a policy", () => {
     ).toBe("[done,done]");
     expect(clusters.lines.filter(({ message }) => message === "node disconnected")).toEqual([]);
     expect(clusters.lines.filter(({ message }) => message === "node connected").length).toBe(2);
-    // nothing joins the clusters any more
-    await near(`W2 = gen_server:call({new_orders, ${BRIDGE}}, {spawn_worker})`);
-    await clusters.bridge.reload({ routes: [] });
-    expect(await near("catch gen_server:call(W2, x, 60000)")).toMatch(/^\{'EXIT',\{noproc,/);
     await expect(
       clusters.bridge.reload({ routes: [], policy: [{ action: "deny", from: ["missing"] }] }),
     ).rejects.toMatchObject({ code: "BRIDGE_OPTIONS_INVALID" });

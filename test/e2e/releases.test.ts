@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { FUNS as ALLOWED_FUNS } from "../support/open-pids.ts";
 import { availableRows, needsOtp } from "../support/peers.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
@@ -8,8 +9,7 @@ const ENDS = ["a", "b"] as const;
 const WAYS = [ENDS, ["b", "a"]] as const;
 
 /**
- * Loads a module whose fun `new(X)` gives a fun with X in it. Those of the shell carry code, which does not
- * cross.
+ * Loads a module whose fun `new(X)` gives a fun with X in it. Those of the shell are interpreted.
  */
 const FUNS = `{ok, funs_of_test, Code} = compile:forms([
     {attribute, 1, module, funs_of_test}, {attribute, 1, export, [{new, 1}]},
@@ -33,7 +33,12 @@ describe.each(
     clusters = await startTwoClusters({
       otpA,
       otpB,
-      bridge: { policy: [{ action: "allow", pid: true, operations: ["info"], trace: true }] },
+      bridge: {
+        policy: [
+          { action: "allow", pid: true, operations: ["info"], trace: true, funs: true },
+          ...ALLOWED_FUNS,
+        ],
+      },
     });
     await Promise.all(ENDS.map((end) => clusters[end].eval("isthmus_probe:orders(orders)")));
   };
@@ -168,7 +173,12 @@ describe("terms that a release cannot decode", () => {
 
   it("are sent to a release that can decode them", async (context) => {
     needsOtp(context, 29);
-    clusters = await startTwoClusters({ otpA: 29, otpB: 29 });
+    clusters = await startTwoClusters({
+      otpA: 29,
+      otpB: 29,
+      // A record names a module, which is listed like a struct.
+      bridge: { policy: [{ action: "allow", names: ["orders"], structs: ["m"] }] },
+    });
     await clusters.b.eval("isthmus_probe:orders(orders)");
     expect(
       await clusters.a.eval(`T = {self(), ${RECORD}}, T =:= gen_server:call(${ORDERS}, {echo, T})`),

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { FUNS } from "../support/open-pids.ts";
 import { BRIDGE, startTwoClusters, type TwoClusters, until } from "../support/two-clusters.ts";
 
 // The same from both sides: cluster "a" calls into "b", and "b" into "a".
@@ -12,8 +13,7 @@ describe.each([
     clusters = await startTwoClusters({
       otpA: 25,
       otpB: 25,
-      // everything but exit/2 is allowed without a rule
-      bridge: { policy: [{ action: "allow", pid: true, operations: ["exit"] }] },
+      bridge: { policy: [{ action: "allow", pid: true, operations: ["exit"] }, ...FUNS] },
     });
     await Promise.all([
       clusters.a.eval("isthmus_probe:orders(orders)"),

@@ -1,18 +1,18 @@
 import type { GroupOptions } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { Clusters, member, others, SOON, size, startScope } from "../support/group-clusters.ts";
-import { withPlainMessages } from "../support/open-pids.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import type { OtpRelease } from "../support/peers.ts";
 
 const ORDERS: GroupOptions = { from: "a", to: "b", groups: ["orders"] };
 
-let clusters = new Clusters(withPlainMessages);
+let clusters = new Clusters(withOpenPids);
 afterEach(async () => {
   try {
     expect(await clusters.reports()).toEqual({});
   } finally {
     await clusters.stop();
-    clusters = new Clusters(withPlainMessages);
+    clusters = new Clusters(withOpenPids);
   }
 });
 

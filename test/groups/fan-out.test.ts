@@ -3,7 +3,7 @@ import { atom } from "@isthmus/etf";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
-import { withPlainMessages } from "../support/open-pids.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import { countSends } from "./count-sends.ts";
 
 const ROOM = { from: "a", to: "b", groups: ["room"], mode: "fan_out" } as const;
@@ -17,7 +17,7 @@ describe("a group with one process for all members", () => {
   let bridge: Bridge;
 
   beforeEach(async () => {
-    clusters = new Clusters(withPlainMessages);
+    clusters = new Clusters(withOpenPids);
     [a, b, other] = (await Promise.all(["a", "b", "b"].map((id) => clusters.beam(id)))) as [Beam, Beam, Beam];
     await Promise.all([a, b, other].map((beam) => startScope(beam)));
     bridge = await clusters.bridge(["a", "b"], { groups: [ROOM] });

@@ -6,14 +6,24 @@ import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters, SOON } from "../support/group-clusters.ts";
-import { withPlainMessages } from "../support/open-pids.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import { formed } from "../support/pool-scene.ts";
 
+const TRACKER = ["Phoenix.Tracker.State"];
 const PUBSUB = "'Elixir.Shop.PubSub'";
 const TRACKER = "'Elixir.Acted.Tracker'";
 const SECRET = "a secret that both sites have";
 const PRESENCE = {
-  groups: [phoenixPubSub({ from: "shop", to: "billing", name: "Shop.PubSub", presence: true })],
+  groups: [
+    phoenixPubSub({
+      from: "shop",
+      to: "billing",
+      name: "Shop.PubSub",
+      topics: ["*"],
+      presence: true,
+      structs: TRACKER,
+    }),
+  ],
 };
 
 describe("users that Phoenix.Presence tracks in two clusters", () => {
@@ -25,7 +35,7 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
     elixir = execFileSync("elixir", ["-e", "IO.write(:code.lib_dir(:elixir, :ebin))"], { encoding: "utf8" });
   });
   beforeEach(() => {
-    clusters = new Clusters(withPlainMessages);
+    clusters = new Clusters(withOpenPids);
     beams = [];
   });
   afterEach(async () => {
@@ -92,7 +102,13 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
   it("are the same lists if only one of two entries has presence", async () => {
     await track(await node("shop"), "ann");
     await track(await node("billing"), "bob");
-    const back = phoenixPubSub({ from: "billing", to: "shop", name: "Shop.PubSub", topics: ["news"] });
+    const back = phoenixPubSub({
+      from: "billing",
+      to: "shop",
+      name: "Shop.PubSub",
+      topics: ["news"],
+      structs: TRACKER,
+    });
     const bridge = await clusters.bridge(["shop", "billing"], { groups: [...PRESENCE.groups, back] });
     await expect.poll(lists, SOON).toEqual(all("ann", "bob"));
     expect(bridge.status().denied).toBe(0);
@@ -107,7 +123,9 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
     );
     const pubSub = { from: "shop", to: "billing", name: "Shop.PubSub" };
     const ofPool = { pool: {}, groups: [phoenixPubSub({ ...pubSub, topics: ["*"] })] };
-    const ofTrackers = { groups: [phoenixPubSub({ ...pubSub, topics: [], presence: true })] };
+    const ofTrackers = {
+      groups: [phoenixPubSub({ ...pubSub, topics: [], presence: true, structs: TRACKER })],
+    };
     const ids = ["shop", "billing"];
     await formed(await Promise.all(["a", "b"].map((name) => clusters.bridge(ids, ofPool, { name }))));
     const trackers = await clusters.bridge(ids, ofTrackers, { name: "trackers" });

@@ -5,7 +5,7 @@ import type { Beam } from "../support/beam.ts";
 import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
 import { freePort } from "../support/epmd.ts";
 import { broadcast, Clusters, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
-import { withPlainMessages } from "../support/open-pids.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import { countSends } from "./count-sends.ts";
 
 const SECRET = "a secret that all the sites have";
@@ -26,7 +26,7 @@ describe.each(["members", "fan_out"] as const)(
     let proxies: CuttingProxy[];
 
     beforeEach(() => {
-      clusters = new Clusters(withPlainMessages);
+      clusters = new Clusters(withOpenPids);
       proxies = [];
       beams = {};
     });

@@ -57,7 +57,7 @@ async function node(cluster: string, poolSize = 1): Promise<Beam> {
 }
 
 const entry = (more: Partial<GroupOptions> = {}): GroupOptions => ({
-  ...phoenixPubSub({ from: "shop", to: "partner", name: "Shop.PubSub" }),
+  ...phoenixPubSub({ from: "shop", to: "partner", name: "Shop.PubSub", topics: ["*"] }),
   ...more,
 });
 const seen = (beam: Beam) => beam.eval("isthmus_probe:collected(seen)");
@@ -105,26 +105,23 @@ describe("the workers of a PubSub", () => {
     "hello",
   ];
 
-  it.each(["fan_out", "members"] as const)(
-    "get only broadcasts on every way in, with mode %s",
-    async (mode) => {
-      const [shop, partner] = await Promise.all([node("shop"), node("partner")]);
-      await partner.eval(`pg:start(pg), pg:join(other, whereis(${WORKER}))`);
-      await shop.eval("pg:start(pg)");
-      await clusters.bridge(["shop", "partner"], {
-        groups: [entry({ mode }), { from: "shop", to: "partner", groups: ["other"], mode: "fan_out" }],
-        ...MIRROR,
-      });
-      await sees(shop, 1);
-      const isSetUp = "{length(pg:get_members(other)), net_kernel:connect_node('mirror@127.0.0.1')}";
-      await expect.poll(() => shop.eval(isSetUp), SOON).toBe("{1,true}");
-      const ways = `${others} ++ pg:get_members(other) ++ [{${WORKER}, 'bridge@127.0.0.1'}, {${WORKER}, 'mirror@127.0.0.1'}]`;
-      await shop.eval(
-        `[To ! M || To <- ${ways}, M <- [${MALFORMED.join()}, {forward_to_local, <<"news">>, fine, ${PUBSUB}}]], ok`,
-      );
-      await expect.poll(() => seen(partner), SOON).toBe("[fine,fine,fine,fine]");
-    },
-  );
+  it("get only broadcasts on every way in", async () => {
+    const [shop, partner] = await Promise.all([node("shop"), node("partner")]);
+    await partner.eval(`pg:start(pg), pg:join(other, whereis(${WORKER}))`);
+    await shop.eval("pg:start(pg)");
+    await clusters.bridge(["shop", "partner"], {
+      groups: [entry(), { from: "shop", to: "partner", groups: ["other"], mode: "fan_out" }],
+      ...MIRROR,
+    });
+    await sees(shop, 1);
+    const isSetUp = "{length(pg:get_members(other)), net_kernel:connect_node('mirror@127.0.0.1')}";
+    await expect.poll(() => shop.eval(isSetUp), SOON).toBe("{1,true}");
+    const ways = `${others} ++ pg:get_members(other) ++ [{${WORKER}, 'bridge@127.0.0.1'}, {${WORKER}, 'mirror@127.0.0.1'}]`;
+    await shop.eval(
+      `[To ! M || To <- ${ways}, M <- [${MALFORMED.join()}, {forward_to_local, <<"news">>, fine, ${PUBSUB}}]], ok`,
+    );
+    await expect.poll(() => seen(partner), SOON).toBe("[fine,fine,fine,fine]");
+  });
 
   it("get only the listed topics and dispatchers, also by name on the bridge and on a mirror", async () => {
     const [shop, partner] = await Promise.all([node("shop"), node("partner")]);
@@ -146,15 +143,12 @@ describe("the workers of a PubSub", () => {
 });
 
 describe("the topics of a PubSub", () => {
-  it("also apply to a route that waits for a name lookup, and to an earlier entry for the same groups", async () => {
+  it("also apply to a route that waits for a name lookup", async () => {
     const [shop, ...partners] = await Promise.all([node("shop"), node("partner"), node("partner")]);
     const way = { from: "shop", to: "partner" };
     const bridge = await clusters.bridge(["shop", "partner"], {
       routes: [{ ...way, name: "Elixir.Shop.*", nodes: partners.map((one) => one.node) }],
-      groups: [
-        { ...way, scope: "Phoenix.PubSub", groups: ["'Elixir.Shop.*'"], mode: "fan_out" },
-        entry(ORDERS),
-      ],
+      groups: [entry(ORDERS)],
     });
     await sees(shop, 1);
     // The shop sees the bridge's member as soon as the bridge knows one of the two workers.
@@ -165,7 +159,7 @@ describe("the topics of a PubSub", () => {
     );
     const all = async () => (await Promise.all(partners.map(seen))).sort();
     await expect.poll(all, SOON).toEqual(["[fine,fine]", "[fine]"]);
-    expect(bridge.status().groups[1]!.broadcasts!.filtered).toBe(2);
+    expect(bridge.status().groups[0]!.broadcasts!.filtered).toBe(2);
   });
 
   it("change with a reload that loses no broadcast", async () => {

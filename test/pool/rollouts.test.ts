@@ -92,7 +92,7 @@ it("holds a new bridge with a misspelled PubSub, but not one that adds or remove
   for (const node of [shop, billing]) await startScope(node, SCOPE);
   await member(billing, "worker", "'Elixir.App.PubSub.Adapter'", SCOPE);
   const forwarding = (...pubSubs: string[]) => ({
-    groups: pubSubs.map((name) => phoenixPubSub({ from: "shop", to: "billing", name })),
+    groups: pubSubs.map((name) => phoenixPubSub({ from: "shop", to: "billing", name, topics: ["*"] })),
   });
   await formed([await bridge("a", forwarding("App.PubSub"))]);
   await eventually(shop, `length(pg:get_members(${SCOPE}, 'Elixir.App.PubSub.Adapter'))`, 1);

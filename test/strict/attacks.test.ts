@@ -1,6 +1,6 @@
-// Which attacks the strict module stops by itself, and which need the second guard. SECURITY.md lists the
-// latter.
-import "./second-guard-off.ts";
+// Which attacks the boundary stops by itself, and which need the list of dangerous requests. SECURITY.md lists
+// the latter.
+import "./other-guards-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
@@ -20,7 +20,6 @@ beforeAll(async () => {
   );
   const way = { from: "shop", to: "billing", nodes: [billing.node] };
   await clusters.bridge(["shop", "billing"], {
-    policyMode: "log",
     routes: [
       { ...way, name: "orders" },
       { ...way, name: "app_*" },
@@ -63,11 +62,13 @@ it.each([
   `{rex, ${BRIDGE}} ! {Sink, {call, isthmus_exported, echo, [hello], user}}`,
   "gen_server:cast(App, {cast, fun erlang:halt/1})",
   "gen_server:cast(App, fun() -> halt() end)",
+  "Broadcast({nodedown, node()})",
+  `Broadcast(#{'__struct__' => 'Elixir.Phoenix.Socket.Broadcast', topic => <<"admin">>})`,
   `Broadcast({system, ${FROM}, get_state})`,
   "Broadcast(#{'__struct__' => 'Elixir.Phoenix.Socket.Message'})",
   'isthmus_pubsub:broadcast(<<"orders:1">>, hello, missing)',
   'isthmus_pubsub:broadcast(<<"users_sessions:1">>, disconnect)',
-])("the strict module alone stops %s", async (attack) => {
+])("the boundary alone stops %s", async (attack) => {
   expect(await arriving(attack)).toBe(0);
 });
 
@@ -78,11 +79,6 @@ it.each([
   ],
   ["an exported Agent", "gen_server:cast(App, {cast, {os, cmd, []}})"],
   ["an event manager that subscribes to a topic", "Broadcast({self(), tag, {add_handler, application, []}})"],
-  ["a forged nodedown as a payload", "Broadcast({nodedown, node()})"],
-  [
-    "a Broadcast struct for another topic",
-    `Broadcast(#{'__struct__' => 'Elixir.Phoenix.Socket.Broadcast', topic => <<"admin">>})`,
-  ],
-])("only the second guard stops the attack on %s", async (_title, attack) => {
+])("only the list of dangerous requests stops the attack on %s", async (_title, attack) => {
   expect(await arriving(attack)).toBe(1);
 });

@@ -2,7 +2,7 @@
 // BEAM judges what arrives (test/erlang/isthmus_strict_judge.erl). ISTHMUS_STRICT_SIGNALS and
 // ISTHMUS_FIRST_SEED make a longer or another run. The last tests do the same for what a function returns or
 // fails with.
-import "./second-guard-off.ts";
+import "./other-guards-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { expect, it, onTestFinished } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
@@ -196,7 +196,6 @@ it.each(availableRows([[25], [29]]))(
     await judge.eval("isthmus_strict_judge:start({attacker, 'bridge@127.0.0.1'})");
     const way = { from: "shop", to: "billing", structs };
     const bridge = await clusters.bridge(["shop", "billing"], {
-      policyMode: "log",
       routes: [
         { ...way, name: "server", nodes: [judge.node] },
         { ...way, function: "isthmus_strict_judge:exported/1", nodes: [judge.node] } as never,

@@ -23,7 +23,13 @@ export const ANY_MESSAGE = ["call", "cast", "info", "reply", "monitor"] as const
 /** The rule that opens the pids of every cluster. */
 export const OPEN_PIDS: PolicyRule = { action: "allow", pid: true };
 
-/** The same rule as an item of `policy` in a file. */
+/** Rules that let requests to `orders`, and all answers, contain funs. */
+export const FUNS: readonly PolicyRule[] = [
+  { action: "allow", names: ["orders"], funs: true },
+  { ...OPEN_PIDS, funs: true },
+];
+
+/** The rule that opens pids, as an item of `policy` in a file. */
 export const OPEN_PIDS_YAML = "{ action: allow, pid: true, accept_warnings: open_pid }";
 
 /** Allows plain messages to each name and group whose entry has no `operations`. Pids stay closed. */

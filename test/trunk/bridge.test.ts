@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { FUNS } from "../support/open-pids.ts";
 import { availableRows, inTurn } from "../support/peers.ts";
 import { BRIDGE, Ends, startTwoBridges, type TwoBridges, until } from "../support/two-bridges.ts";
 
@@ -18,9 +19,8 @@ describe.each(
     two = await startTwoBridges(ends, {
       otpShop,
       otpBilling,
-      // everything but exit/2 is allowed without a rule
-      north: { policy: [{ action: "allow", pid: true, operations: ["exit"] }] },
-      south: { policy: [{ action: "allow", pid: true, operations: ["exit"] }] },
+      north: { policy: [{ action: "allow", pid: true, operations: ["exit"] }, ...FUNS] },
+      south: { policy: [{ action: "allow", pid: true, operations: ["exit"] }, ...FUNS] },
     });
   });
   afterAll(() => ends.run());

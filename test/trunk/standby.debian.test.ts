@@ -100,6 +100,7 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
     const configuration = {
       clusters: { shop: cluster(shop), billing: cluster(billing) },
       routes: [{ from: "shop", to: "billing", name: "orders", nodes: [billing.beam.node] }],
+      policy: [{ action: "allow", pid: true, accept_warnings: "open_pid" }],
       shutdown: { drain_seconds: 2 },
       high_availability: { lease, name: "shop-billing", secret: SECRET, ...own },
     };

@@ -1,5 +1,4 @@
 // Says what to do about a broadcast whose payload has the shape of a request or of one of OTP's messages.
-// Both boundaries deny such a payload, and give the same advice.
 
 /** The other operations would let a broadcast stop a subscriber, replace its state or make it run code. */
 const LISTABLE = ["call", "cast", "reply"];

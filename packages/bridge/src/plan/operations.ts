@@ -9,7 +9,7 @@
  * | `reply` | `{Reference, Answer}`, `{[alias\|Reference], Answer}`, `{rex, Answer}`, an `io_reply`, any plain message to an alias |
  * | `io` | `{io_request, ...}`, which can make the receiver apply any function |
  * | `system` | `{system, From, Request}`, as sent by `sys` and `gen_server:stop` |
- * | `spawn` | a `spawn_request` not sent by `erpc`, or a request that makes an OTP or Elixir server run a function (see `classify.ts`) |
+ * | `spawn` | a `spawn_request` not sent by `erpc`, or a request that makes an OTP or Elixir server run a function (see `dangerous-requests.ts`) |
  * | `monitor`, `link` | `monitor/2`, `link/1` |
  * | `exit` | `exit/2`, and the messages `{'EXIT', Pid, Reason}` and `{'DOWN', ...}`, which look like real exits to the receiver |
  * | `group_leader` | `group_leader/2` |

@@ -1,11 +1,9 @@
 // Which rule decides a signal, and why each earlier one does not, asked of `decide` directly.
 import { describe, expect, it } from "vitest";
-import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
 import type { BridgeOptions } from "../../src/plan/options.ts";
 import { compilePlan } from "../../src/plan/plan.ts";
 import {
   decide,
-  decideBroadcast,
   functionExports,
   grantingRules,
   grantsAt,
@@ -14,7 +12,7 @@ import {
   servingExport,
 } from "../../src/policy/decide.ts";
 import { OPERATION } from "../../src/policy/operation.ts";
-import { CLUSTERS, policyOf } from "./support.ts";
+import { CLUSTERS } from "./support.ts";
 
 const WAY = { from: "shop", to: "billing" };
 const ROUTE = { ...WAY, name: "orders", nodes: ["b1@h"] };
@@ -230,27 +228,6 @@ describe("the export that serves a function", () => {
     const rules = [exported("a", { operations: ["cast"] }), exported("b", { nodes: ["b1@h", "b2@h"] })];
     expect(serving(planOf(rules))).toBe("b1@h b2@h");
   });
-});
-
-it("a broadcast is judged by the entries of its own PubSub, and the first of them explains a topic that stays", () => {
-  const entries = [
-    { name: "Other" },
-    { name: "Shop", topics: ["a*"], exceptTopics: ["ab"] },
-    { name: "Shop", topics: ["b"] },
-  ];
-  const { broadcasts } = policyOf({
-    groups: entries.map((entry) => phoenixPubSub({ ...WAY, ...entry })),
-  }).direction("shop", "billing");
-  const verdict = (topic: string, pubSub = "Shop") => decideBroadcast(broadcasts, { pubSub, topic });
-  expect(["a", "ab", "b", "c", "phx_presence:a"].map((topic) => verdict(topic))).toEqual([
-    { entry: "groups[1]", stoppedBy: undefined, pattern: "a*" },
-    { entry: "groups[1]", stoppedBy: "except_topics", pattern: "ab" },
-    { entry: "groups[2]", stoppedBy: undefined, pattern: "b" },
-    { entry: "groups[1]", stoppedBy: "topics", pattern: undefined },
-    { entry: "groups[1]", stoppedBy: "presence", pattern: "phx_presence:*" },
-  ]);
-  expect(verdict("a", "Unknown")).toBeUndefined();
-  expect(verdict("phx_presence:a", "Other")).toEqual({ entry: "groups[0]" });
 });
 
 it("finds the rules for particular nodes when there are enough of them to be indexed", () => {

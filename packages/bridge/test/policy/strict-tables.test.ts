@@ -11,9 +11,7 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
-import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
 import { modulePatterns } from "../../src/plan/grants.ts";
-import { compileFilters } from "../../src/plan/pub-subs.ts";
 import { bitsOf } from "../../src/plan/rule.ts";
 import { MAX_SEARCHED_DEPTH, MAX_SEARCHED_TERMS, TAG } from "../../src/policy/canonical-term.ts";
 import { readForm } from "../../src/policy/form.ts";
@@ -51,11 +49,9 @@ function judge(text: string, grants: object[], signal: object = {}, terms = TERM
   const body = written(text, terms);
   return judgeStrictly({
     operation: undefined,
-    form: "operation" in signal ? undefined : readForm(body, false),
+    form: "operation" in signal ? undefined : readForm(body),
     body,
-    hasFuns: /export|lambda|ecto/.test(text),
     grants: () => grants,
-    pubSub: undefined,
     isSenders: ({ node }) => node === PID.node,
     takeAnswer: () => "no call",
     isStreaming: () => false,
@@ -91,15 +87,15 @@ describe("the form of a message", () => {
       );
 
   it.each(TAGS)("has the tag %s in a call and in its answer", (text, tag) => {
-    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`), false)).toEqual(request(CALL, tag));
-    expect(readForm(written(`{${text}, a}`), false)).toEqual({ ...PLAIN, answer: tag });
+    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`))).toEqual(request(CALL, tag));
+    expect(readForm(written(`{${text}, a}`))).toEqual({ operation: REPLY, answer: tag });
     const stream = `{'$gen_call', {pid, ${text}}, {'$stream', alias_ref, 1, a}}`;
-    expect(readForm(written(stream), false)).toEqual(request(CALL, tag, ALIAS));
+    expect(readForm(written(stream))).toEqual(request(CALL, tag, ALIAS));
   });
 
   it.each(NOT_TAGS)("has no tag %s", (text) => {
-    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`), false)).toEqual(UNRECOGNIZED);
-    expect(readForm(written(`{${text}, a}`), false)).toEqual(PLAIN);
+    expect(readForm(written(`{'$gen_call', {pid, ${text}}, a}`))).toEqual(UNRECOGNIZED);
+    expect(readForm(written(`{${text}, a}`))).toEqual(PLAIN);
   });
 
   it.each<[string, object]>([
@@ -131,7 +127,7 @@ describe("the form of a message", () => {
     ...["{'EXIT', pid}", "{'DOWN', pid, a}", "{a, ref, process, pid, a}"].map((text) => [text, PLAIN]),
     ["{forward_to_local, a, b, c}", { ...PLAIN, isBroadcast: true }],
     ["{forward_to_local, a, b}", PLAIN],
-    ["{rex, a}", { ...PLAIN, answer: "rex" }],
+    ["{rex, a}", { operation: REPLY, answer: "rex" }],
     ["{rex, a, b}", PLAIN],
     [
       "{io_request, pid, ref, a}",
@@ -141,27 +137,43 @@ describe("the form of a message", () => {
     ["{io_request, rex, ref, a}", UNRECOGNIZED],
     ["{io_request, ref, ref, a}", UNRECOGNIZED],
     ...["{io_request, pid, ref}", "{a, pid, ref, b}"].map((text) => [text, PLAIN]),
-    ["{io_reply, ref, a}", { ...PLAIN, answer: { ref: REF, shape: "io" } }],
-    ...[
-      "{io_reply, pid, a}",
-      "{io_reply, ref}",
-      "{a, ref, 1}",
-      "{'$more', ref, a}",
-      "{'$more', ref, 1, 2}",
-    ].map((text) => [text, PLAIN]),
+    ["{io_reply, ref, a}", { operation: REPLY, answer: { ref: REF, shape: "io" } }],
+    ...["{io_reply, ref}", "{a, ref, 1}", "{'$more', ref, a}", "{'$more', ref, 1, 2}"].map((text) => [
+      text,
+      PLAIN,
+    ]),
     ...["1", "1000"].map((count) => [
       `{'$more', ref, ${count}}`,
       { ...PLAIN, more: { alias: REF, count: Number(count) } },
     ]),
-    ["{pid, from, a}", request(INFO)],
+    ["{pid, from, a}", { ...request(CALL), isPlain: true }],
+    ["{pid, {a, b}, c}", { operation: CALL, isPlain: true }],
+    ["{pid, from, {'$stream', pid, 1, a}}", UNRECOGNIZED],
+    ["{file_request, pid, ref, a}", { operation: IO, request: { caller: PID } }],
+    ...["{io_reply, pid, a}", "{file_reply, ref, a}"].map((text) => [
+      text,
+      { operation: REPLY, isPlain: true },
+    ]),
+    ...["{nodedown, a}", "{nodeup, a, []}"].map((text) => [text, { operation: EXIT }]),
+    ...["{nodedown}", "{nodeup, a, b, c}", "{file_reply, ref}"].map((text) => [text, PLAIN]),
     ...["{pid, a, b}", "{pid, from}", "{pid, from, a, b}"].map((text) => [text, PLAIN]),
   ])("%s", (text, form) => {
-    expect(readForm(written(text), false)).toEqual(form);
+    expect(readForm(written(text))).toEqual(form);
+  });
+
+  it("is a reply at an alias, but still a plain message", () => {
+    expect(readForm(written("a"), "alias")).toEqual({ operation: REPLY, isPlain: true });
+    expect(readForm(written("{'$gen_cast', a}"), "alias")).toEqual({ operation: CAST });
+  });
+
+  it("is data to a subscriber unless it names a real caller", () => {
+    for (const text of ["{rex, a}", "{pid, {a, b}, c}"])
+      expect(readForm(written(text), "subscriber")).toEqual(PLAIN);
   });
 
   it("is a request without a tag only for rex", () => {
-    expect(readForm(written("{pid, a}"), true)).toEqual({ ...PLAIN, request: { caller: PID } });
-    expect(readForm(written("{pid, a, b}"), true)).toEqual(PLAIN);
+    expect(readForm(written("{pid, a}"), "rex")).toEqual({ ...PLAIN, request: { caller: PID } });
+    expect(readForm(written("{pid, a, b}"), "rex")).toEqual(PLAIN);
   });
 });
 
@@ -189,13 +201,15 @@ describe("a request", () => {
     const text = "{'$gen_call', a, b}";
     expect(judge(text, [grant(["call", "info"])])).toEqual({ what: "unrecognized" });
     expect(judge(text, [grant(["spawn"])])).toBeUndefined();
-    expect(judge(text, [grant(["call"])], { operation: CALL, form: readForm(written(text), true) })).toEqual({
-      what: "address",
-    });
+    expect(judge(text, [grant(["call"])], { operation: CALL, form: readForm(written(text), "rex") })).toEqual(
+      {
+        what: "address",
+      },
+    );
     expect(
       judge("{pid, {call, m, f, [], user}}", [grant(["call"])], {
         operation: CALL,
-        form: readForm(written("{pid, a}"), true),
+        form: readForm(written("{pid, a}"), "rex"),
       }),
     ).toBeUndefined();
   });
@@ -311,79 +325,14 @@ it("an exit reason may contain any struct, but a message that imitates one and a
   expect(judge(`[${struct("Error")}]`, all, { operation: CALL })?.what).toBe("names");
 });
 
-describe("a broadcast", () => {
-  const ORDERS = { topics: ["orders:*"] };
-  const message = (payload = "a", topic = '<<"orders:1">>', dispatcher = "'Elixir.Phoenix.PubSub'") =>
-    `{forward_to_local, ${topic}, ${payload}, ${dispatcher}}`;
-  const filtersOf = (entries: object[]) =>
-    [
-      ...compileFilters(
-        entries.map((entry) => phoenixPubSub({ from: "a", to: "b", name: "Shop", ...entry })),
-      ).values(),
-    ][0];
-  const send = (text: string, entries: object[] = [ORDERS], grants: object[] = []) =>
-    judge(text, grants, { pubSub: filtersOf(entries) });
+it("a broadcast is denied unless its receiver is a PubSub's worker", () => {
+  const text = "{forward_to_local, <<\"orders:1\">>, a, 'Elixir.Phoenix.PubSub'}";
+  expect(judge(text, [grant(["info", "spawn"])])).toEqual({ what: "pubsub" });
+});
 
-  it("goes only to a PubSub's worker, which takes nothing else", () => {
-    const INFOS = [grant(["info", "monitor"])];
-    expect(send(message())).toBeUndefined();
-    expect(judge(message(), INFOS)).toEqual({ what: "pubsub" });
-    for (const text of [
-      "{a, <<\"orders:1\">>, a, 'Elixir.Phoenix.PubSub'}",
-      message("a", "'orders:1'"),
-      message("a", "[]"),
-      message("a", `<<"orders:${"x".repeat(3994)}">>`),
-    ])
-      expect(send(text, [ORDERS], INFOS)).toEqual({ what: "pubsub" });
-    expect(
-      judge("a", INFOS, { operation: OPERATION.MONITOR, body: undefined, pubSub: filtersOf([ORDERS]) }),
-    ).toBeUndefined();
-  });
-
-  it("needs one entry that lists its topic", () => {
-    const entries = [{}, { exceptTopics: ["a"] }, { topics: ["users:*"] }];
-    expect(send(message(), entries)).toMatchObject({ what: "topic", entry: "groups[1]", topic: "orders:1" });
-    expect(send(message(), entries.slice(2))).toEqual({
-      what: "topic",
-      entry: "groups[0]",
-      topic: "orders:1",
-    });
-    expect(send(message(), [...entries, ORDERS])).toBeUndefined();
-  });
-
-  it("needs that entry to list its dispatcher, its payload's operation and its structs", () => {
-    const entry = "groups[0]";
-    const wider = [
-      ORDERS,
-      { ...ORDERS, dispatchers: ["Phoenix.PubSub", "Mine"], operations: ["cast"], structs: ["User"] },
-    ];
-    for (const [text, denial] of [
-      [
-        message("a", undefined, "'Elixir.Mine'"),
-        { what: "names", dispatcher: "Elixir.Mine", operation: INFO, entry },
-      ],
-      [message("{'$gen_cast', a}"), { what: "payload", operation: CAST, entry }],
-      [message(struct("User")), { what: "names", structs: ["Elixir.User"], operation: INFO, entry }],
-    ]) {
-      expect(send(text)).toEqual({ ...denial, topic: "orders:1" });
-      expect(send(text, wider)).toBeUndefined();
-    }
-    expect(send(message("a", undefined, "1"), [{ ...ORDERS, dispatchers: ["*"] }])).toMatchObject({
-      what: "names",
-      dispatcher: "",
-      entry,
-    });
-  });
-
-  it("has a fun only if the grant for info allows it, and no reply address of another cluster", () => {
-    expect(send(message("export"))?.what).toBe("fun");
-    expect(send(message("export"), [ORDERS], [grant(["info"], { funs: true })])).toBeUndefined();
-    expect(send(message("{foreign_pid, a}"))).toBeUndefined();
-    expect(
-      send(message("{'$gen_call', {foreign_pid, ref}, a}"), [{ ...ORDERS, operations: ["call"] }]),
-    ).toEqual({ what: "address", topic: "orders:1" });
-    expect(send(message("{'$gen_consumer', from, []}"))?.what).toBe("unrecognized");
-  });
+it("a call to an event manager needs info, because other servers take it for a plain message", () => {
+  expect(judge("{pid, from, a}", [grant(["call"])])).toEqual({ what: "plain", operation: CALL });
+  expect(judge("{pid, from, a}", [grant(["info"])])).toBeUndefined();
 });
 
 it("a term in an encoding that the copier never writes is denied", () => {
@@ -420,7 +369,7 @@ describe.each([
   it("enters only with a proper list", () => {
     const verdicts = ["", "| 0", "| {[]}"].map((tail) => {
       const text = template.replace("TAIL", tail);
-      const form = text.startsWith("{") ? readForm(written(text), true) : undefined;
+      const form = text.startsWith("{") ? readForm(written(text), "rex") : undefined;
       return judge(text, [grant(["call", "cast"])], { operation, form })?.what;
     });
     expect(verdicts).toEqual([undefined, "malformed", "malformed"]);

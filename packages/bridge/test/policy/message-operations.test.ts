@@ -13,9 +13,10 @@ import { AtomReferences, TermCopier } from "@isthmus/etf/raw";
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { terms } from "../../../etf/test/support/arbitraries.ts";
+import { rexCall, spawnedCall } from "../../src/policy/call-shape.ts";
 import { CanonicalTerm } from "../../src/policy/canonical-term.ts";
-import { classify, rexCall, spawnedCall } from "../../src/policy/classify.ts";
-import { OPERATION, OPERATIONS } from "../../src/policy/operation.ts";
+import { OPERATION } from "../../src/policy/operation.ts";
+import { operationOf } from "./operation-of.ts";
 
 const pid = new Pid(atom("a1@h"), 90, 0, 5);
 const ref = new Reference(atom("a1@h"), 5, [1, 2, 3]);
@@ -43,9 +44,10 @@ function referring(term: Term): TermWriter {
 }
 
 function operation(term: Term, toAlias = false): string {
-  const found = classify(written(term), toAlias);
-  expect(classify(referring(term), toAlias)).toBe(found);
-  return OPERATIONS[found]!;
+  const receiver = toAlias ? "alias" : "process";
+  const found = operationOf(written(term), receiver);
+  expect(operationOf(referring(term), receiver)).toBe(found);
+  return found;
 }
 
 it("a request may be hidden behind a term that is too large to read", { tags: ["long"] }, () => {
@@ -77,7 +79,6 @@ describe("the operation of a message", () => {
         42,
         [],
         tuple(),
-        tuple(atom("$gen_call"), 1),
         tuple(atom("system"), 1),
         tuple(pid, tuple()),
         tuple([ref], 1),
@@ -102,7 +103,7 @@ describe("the operation of a message", () => {
         tuple(atom("file_request"), pid, ref, atom("read")),
       ],
     ],
-    ["system", [tuple(atom("system"), from, atom("get_state")), tuple(atom("system"), 1, 2)]],
+    ["system", [tuple(atom("system"), from, atom("get_state"))]],
     [
       "exit",
       [
@@ -173,6 +174,7 @@ describe("the operation of a message", () => {
     for (const by of [...pairs, ...others]) {
       for (const term of [
         tuple(atom("$gen_call"), by, atom("whoami")),
+        tuple(atom("system"), by, atom("get_state")),
         tuple(atom("$gen_sync_event"), by, atom("whoami")),
         tuple(atom("io_request"), tuple(atom("rex"), atom("b1@h")), ref, tuple(atom("get_line"), "x")),
       ])
@@ -224,7 +226,7 @@ describe("the operation of a message", () => {
   it("is found after large attached binaries", () => {
     const long = Buffer.alloc(70_000);
     const ask = tuple(atom("$gen_call"), tuple(long, [long, 1n << 600_000n], pid), mfa("call"));
-    expect(OPERATIONS[classify(written(ask, 65_536), false)]).toBe("spawn");
+    expect(operationOf(written(ask, 65_536))).toBe("spawn");
   });
 
   it("does not depend on the encoding of the message", () => {
@@ -240,10 +242,10 @@ describe("the operation of a message", () => {
     ];
     for (const name of names) {
       for (const head of [Buffer.of(104, 3), Buffer.of(105, 0, 0, 0, 3)]) {
-        const bytes = Buffer.concat([head, name("system"), Buffer.of(104, 1, 106, 106)]);
+        const bytes = Buffer.concat([head, name("EXIT"), Buffer.of(104, 1, 106, 106)]);
         const out = new TermWriter();
         copier.copy(bytes, 0, bytes.length, undefined, out, target);
-        expect(OPERATIONS[classify(out, false)]).toBe("system");
+        expect(operationOf(out)).toBe("exit");
       }
     }
   });

@@ -1,15 +1,15 @@
-// Turns off everything that the standard boundary knows about dangerous names and shapes, which no
-// configuration can do. A test that imports this file first, and sets `policyMode: "log"`, is protected by
-// the strict module alone.
+// Turns off everything that the bridge knows about dangerous names and requests, which no configuration can
+// do. A test that imports this file first is protected only by what its options list.
 import { vi } from "vitest";
 import { RESERVED_NAMES } from "../../packages/bridge/src/plan/reserved-names.ts";
 import { Broadcasts } from "../../packages/bridge/src/router/boundary/broadcasts.ts";
 import { Supervisors } from "../../packages/bridge/src/router/boundary/supervisors.ts";
 import { SystemProcesses } from "../../packages/bridge/src/router/boundary/system-processes.ts";
 
-vi.mock("../../packages/bridge/src/policy/classify.ts", async (original) => ({
+vi.mock("../../packages/bridge/src/policy/dangerous-requests.ts", async (original) => ({
   ...(await original<object>()),
-  classify: () => 0, // a call
+  isDangerous: () => false,
+  isDangerousPayload: () => false,
   replyAddress: () => undefined,
   isSocketMessage: () => false,
 }));
@@ -18,7 +18,3 @@ vi.mock("../../packages/bridge/src/policy/classify.ts", async (original) => ({
 vi.spyOn(SystemProcesses.prototype, "nameOf").mockReturnValue(undefined);
 vi.spyOn(Supervisors.prototype, "has").mockReturnValue(false);
 vi.spyOn(Broadcasts.prototype, "isFilteredByTopic").mockReturnValue(false);
-vi.spyOn(Broadcasts.prototype, "check").mockImplementation((state) => {
-  state.crosses = true;
-  return undefined;
-});

@@ -1,20 +1,20 @@
-// Every shape that `classify` tells apart, each next to the nearest shapes that must count as something else.
+// Every shape that the form and the list of dangerous requests tell apart, each next to the nearest shapes that must count as something else.
 import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
+import { rexCall, spawnedCall } from "../../src/policy/call-shape.ts";
 import {
-  classify,
-  classifyPayload,
   countsChildren,
+  isDangerous,
   isSocketMessage,
   replyAddress,
-  rexCall,
-  spawnedCall,
-} from "../../src/policy/classify.ts";
-import { OPERATION, OPERATIONS } from "../../src/policy/operation.ts";
+} from "../../src/policy/dangerous-requests.ts";
+import { OPERATIONS } from "../../src/policy/operation.ts";
+import { operationOf } from "./operation-of.ts";
 import { PID, written } from "./written-terms.ts";
 
-const ofMessage = (text: string) => OPERATIONS[classify(written(text), false)];
-const ofPayload = (text: string) => OPERATIONS[classifyPayload(written(text), 0).operation!] ?? "never";
+const ofMessage = (text: string) => operationOf(written(text));
+const ofPayload = (text: string) =>
+  isSocketMessage(written(text)) ? "never" : operationOf(written(text), "subscriber");
 
 const WRAPPERS = {
   call: (request: string) => `{'$gen_call', from, ${request}}`,
@@ -105,9 +105,16 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
   ["", ["{apply, 1, f, []}", "{send, orders, a}", "{send, 1, a}", "{send, {rex, a, b}, a}", "{1, a}", "''"]],
 ];
 
+it("a forged caller is dangerous even without the form, but a real one is not", () => {
+  const verdicts = ["{rex, '$gen_cast'}", "a", "from"].map((from) =>
+    isDangerous(written(`{'$gen_other', ${from}, a}`)),
+  );
+  expect(verdicts).toEqual([true, true, false]);
+});
+
 it.each(REQUESTS)("in the wrappers '%s', these requests count as spawn: %j", (wrappers, requests) => {
   for (const request of requests) {
-    const spawning = Object.keys(WRAPPERS).filter((name) => ofMessage(WRAPPERS[name](request)) === "spawn");
+    const spawning = Object.keys(WRAPPERS).filter((name) => isDangerous(written(WRAPPERS[name](request))));
     expect(spawning.join(" "), request).toBe(wrappers);
   }
 });
@@ -148,7 +155,7 @@ it.each([
   ["{'$gen_call', {rex, '$gen_cast'}, a}", "spawn", "spawn"],
   ["{'$gen_call', a, b}", "spawn", "spawn"],
   ["{'$gen_sync_event', a, b}", "spawn", "spawn"],
-  ["{'$gen_sync_event', from, b}", "info", "info"],
+  ["{'$gen_sync_event', from, b}", "spawn", "spawn"],
   ["{a, b, c}", "info", "info"],
   ["{a, from, c}", "info", "info"],
   ["{a, b, stop}", "info", "info"],
@@ -163,7 +170,7 @@ it.each([
   ["{pid, from, {swap_sup_handler, a, b, c, d, e}}", "spawn", "spawn"],
   ["{pid, from, {delete_handler, a, b}}", "spawn", "spawn"],
   ['{forward_to_local, <<"t">>, hello, m}', "info", "info"],
-  [`{forward_to_local, <<"t">>, {'$gen_cast', a}, m}`, "spawn", "info"],
+  [`{forward_to_local, <<"t">>, {'$gen_cast', a}, m}`, "info", "info"],
   [`{forward_to_local, <<"t">>, {'$gen_cast', a}, m, n}`, "info", "info"],
   [`{other, <<"t">>, {'$gen_cast', a}, m}`, "info", "info"],
   ["#{a => b}", "info", "info"],
@@ -172,16 +179,6 @@ it.each([
 ])("%s counts as %s, and in a broadcast as %s", (text, message, payload) => {
   expect([ofMessage(text), ofPayload(text)]).toEqual([message, payload]);
   expect(isSocketMessage(written(text))).toBe(payload === "never");
-});
-
-it("finds the topic of a Phoenix.Socket.Broadcast, and of no other map", () => {
-  const topicAt = (text: string) => classifyPayload(written(text), 0).topicAt;
-  const struct = "'__struct__' => 'Elixir.Phoenix.Socket.Broadcast'";
-  const out = written(`#{topic => <<"t">>, ${struct}}`);
-  const { operation, topicAt: at } = classifyPayload(out, 0);
-  expect([operation, out.bytes[out.indexOf(at!) + 5]]).toEqual([OPERATION.INFO, "t".charCodeAt(0)]);
-  expect(topicAt(`#{${struct}}`)).toBe(-1);
-  expect(topicAt(`#{topic => <<"t">>, '__struct__' => other}`)).toBeUndefined();
 });
 
 it("finds the process that would get the answer, unless it is a proxy pid", () => {
@@ -242,9 +239,9 @@ describe("the function that would run", () => {
 });
 
 it.each(["{huge, a}", "#{a => huge, '__struct__' => a}"])(
-  "the payload %s, which is too large to judge, never crosses",
+  "the payload %s, which is too large to judge, counts as the worst that it could be",
   (text) => {
-    expect(ofPayload(text)).toBe("never");
+    expect(ofPayload(text)).toBe(text.startsWith("#") ? "never" : "spawn");
   },
 );
 
