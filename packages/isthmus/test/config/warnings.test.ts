@@ -81,7 +81,7 @@ admin: {}
       "policy: [{ action: allow, names: [orders, init] }]",
       "policy[0].names[1] opens init, which is one of OTP's own processes",
     ],
-    ["admin: { listen: { host: 0.0.0.0 } }", "admin.listen.host shows the bridge's status to everyone"],
+    ["admin: { allow_remote: true }", "admin.allow_remote shows the bridge's status and its live calls"],
     [
       "policy: [{ action: allow, from: shop, from_nodes: admin@*, pid: true, accept_warnings: open_pid }]",
       "policy[0].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name.",
