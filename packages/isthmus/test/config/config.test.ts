@@ -452,11 +452,6 @@ describe("problems", () => {
       "5:40 clusters.shop.epmd.embedded: starts an epmd, but registration with epmd is turned off. Remove one of the two settings.",
     ],
     [
-      "one host that is no list",
-      small("[shop1@10.0.0.11]", "shop1@10.0.0.11"),
-      "5:25 clusters.shop.discovery.hosts: must be a list of node names.",
-    ],
-    [
       "a host twice",
       small("[shop1@10.0.0.11]", "[a@10.0.0.11, b@10.0.0.11, a@10.0.0.11]"),
       "5:52 clusters.shop.discovery.hosts[2]: is already in this list. Remove the duplicate.",

@@ -69,6 +69,12 @@ describe("discovery", () => {
       expect(await shop(form)).toMatchObject({ hosts: ["a@10.0.0.1"], discovery: {} });
   });
 
+  it.each(['{ hosts: "${NODES}" }', '{ hosts: ["${NODES}"] }'])("splits the variable in %s", async (form) => {
+    const { hosts } = await shop(form, { NODES: "a@10.0.0.1, b@10.0.0.2" });
+    expect(hosts).toEqual(["a@10.0.0.1", "b@10.0.0.2"]);
+    expect(await problems(form, { NODES: "a@10.0.0.1,b" })).toContain("clusters.shop.discovery.hosts");
+  });
+
   it.each([
     ["{ strategy: gosip }", "clusters.shop.discovery.strategy is unknown"],
     ["{ strategy: gosip }", "Did you mean gossip"],
@@ -97,4 +103,17 @@ describe("discovery", () => {
     expect(message).toContain("clusters.shop.discovery.config.port is not valid");
     expect(message).not.toContain("s3cret");
   });
+});
+
+it("refuses names that are too long for an atom, as the start would", async () => {
+  const long = "a".repeat(256);
+  const cluster = "{ node: bridge@10.0.0.5, cookie: a }";
+  const refusal = (text: string) => refusalOf(parseConfig(text, { file: "isthmus.yaml", env: {} }));
+  expect(await refusal(`clusters: { shop: ${cluster}, ${long}: ${cluster} }`)).toContain("at most 255");
+  for (const name of [`${long}:f/1`, `m:${long}/1`])
+    expect(
+      await refusal(
+        `clusters: { a: ${cluster}, b: ${cluster} }\nroutes: [{ from: a, to: b, function: "${name}", nodes: "*" }]`,
+      ),
+    ).toContain("more than 255 characters");
 });
