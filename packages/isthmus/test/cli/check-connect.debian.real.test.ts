@@ -111,13 +111,23 @@ it.each([
   expect(status).toBe(1);
 });
 
-it("finds a Phoenix.PubSub by its worker, and fails for a misspelled one", async () => {
-  await beams[0]!.eval(`{ok, _} = pg:start('Elixir.Phoenix.PubSub'),
+it("finds a Phoenix.PubSub by its worker, and fails unless both clusters run it", async () => {
+  const shop = await startBeam({ name: "shop1@127.0.0.1", cookie: "shop_biscuit", epmdPort: epmd.port });
+  beams.push(shop);
+  const clusters = CLUSTERS.replace("shop_biscuit", `shop_biscuit, discovery: { hosts: [shop1@127.0.0.1] }`);
+  const startPubSub = (beam: Beam) =>
+    beam.eval(`{ok, _} = pg:start('Elixir.Phoenix.PubSub'),
     register('Elixir.Shop.PubSub.Adapter', spawn(timer, sleep, [infinity]))`);
   const entry = (name: string) =>
-    `${CLUSTERS}groups: [{ from: shop, to: billing, phoenix_pubsub: ${name}, topics: ["*"] }]\n`;
+    `${clusters}groups: [{ from: shop, to: billing, phoenix_pubsub: ${name}, topics: ["*"] }]\n`;
+  await startPubSub(beams[0]!);
+  const half = await check(entry("Shop.PubSub"));
+  expect(half.stdout).toContain("Add the child {Phoenix.PubSub, name: Shop.PubSub} to shop");
+  expect(half.status).toBe(1);
+
+  await startPubSub(shop);
   const [right, wrong] = [await check(entry("Shop.PubSub")), await check(entry("Shop.Pubsub"))];
-  expect(right.stdout).toContain(`shop -> billing Shop.PubSub: runs on ${ONE}`);
+  expect(right.stdout).toContain(`shop -> billing Shop.PubSub in billing: runs on ${ONE}`);
   expect(wrong.stdout + wrong.stderr).toContain("Did you mean Shop.PubSub?");
   expect(wrong.stdout).toMatch(/failed, because --connect found the problems above.\n$/);
   expect([right.status, wrong.status]).toEqual([0, 1]);
