@@ -64,7 +64,7 @@ defmodule Isthmus.Worker.Command do
   @spec open(map, Channel.listener() | nil) :: {:ok, port} | {:error, term, String.t()}
   def open(options, listener) do
     variables = environment(options, listener && listener.path) ++ Options.env(options)
-    env = for {name, value} <- variables, do: {to_charlist(name), if(value, do: to_charlist(value), else: false)}
+    env = for {name, value} <- variables, do: {native(name), if(value, do: native(value), else: false)}
     # Once this VM is gone, no caller is left for whom a program could wait without a limit.
     seconds = if options.shutdown == :infinity, do: 60, else: div(options.shutdown + 999, 1000)
     # Git may have checked this file out with CRLF.
@@ -74,6 +74,12 @@ defmodule Isthmus.Worker.Command do
     if File.dir?(options.cd),
       do: open_shell(settings),
       else: {:error, {:cd, :enoent}, "its folder #{Path.expand(options.cd)} does not exist"}
+  end
+
+  # Under LANG=C, the VM writes one byte for each character of the environment.
+  @spec native(String.Chars.t()) :: charlist()
+  defp native(text) do
+    if :file.native_name_encoding() == :latin1, do: :binary.bin_to_list(to_string(text)), else: to_charlist(text)
   end
 
   defp open_shell(settings) do
