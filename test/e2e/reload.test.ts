@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { command, start } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { OPEN_PIDS_YAML } from "../support/open-pids.ts";
 import { until } from "../support/two-clusters.ts";
 
 describe("isthmus run reads its configuration again", () => {
@@ -44,9 +45,10 @@ describe("isthmus run reads its configuration again", () => {
     epmd: { port: ${epmds[1]!.port} }
 ${rest}`;
   const ROUTE = "routes: [{ from: shop, to: billing, name: orders, node: billing1@127.0.0.1 }]\n";
+  const policy = (...rules: string[]): string => `policy: [${[...rules, OPEN_PIDS_YAML].join(", ")}]\n`;
 
   it("at SIGHUP, and when the file changes, and keeps the old one when the new one will not do", async () => {
-    writeFileSync(file, configuration(ROUTE));
+    writeFileSync(file, configuration(ROUTE + policy()));
     const bridge = start([command, "run", file, "--log-format", "json"]);
     try {
       const said = (text: string, times = 1) =>
@@ -58,7 +60,7 @@ ${rest}`;
         "W = gen_server:call({orders, 'bridge@127.0.0.1'}, {spawn_worker}), M = monitor(process, W)",
       );
 
-      const denied = `${ROUTE}policy: [{ id: closed, action: deny, from: shop, names: orders }]\n`;
+      const denied = ROUTE + policy("{ id: closed, action: deny, from: shop, names: orders }");
       writeFileSync(file, configuration(denied));
       bridge.signal("SIGHUP");
       await said("configuration reloaded");

@@ -9,7 +9,7 @@ import { Clusters, SOON } from "../support/group-clusters.ts";
 import { withOpenPids } from "../support/open-pids.ts";
 import { formed } from "../support/pool-scene.ts";
 
-const TRACKER = ["Phoenix.Tracker.State"];
+const STRUCTS = ["Phoenix.Tracker.State"];
 const PUBSUB = "'Elixir.Shop.PubSub'";
 const TRACKER = "'Elixir.Acted.Tracker'";
 const SECRET = "a secret that both sites have";
@@ -21,7 +21,7 @@ const PRESENCE = {
       name: "Shop.PubSub",
       topics: ["*"],
       presence: true,
-      structs: TRACKER,
+      structs: STRUCTS,
     }),
   ],
 };
@@ -107,7 +107,7 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
       to: "shop",
       name: "Shop.PubSub",
       topics: ["news"],
-      structs: TRACKER,
+      structs: STRUCTS,
     });
     const bridge = await clusters.bridge(["shop", "billing"], { groups: [...PRESENCE.groups, back] });
     await expect.poll(lists, SOON).toEqual(all("ann", "bob"));
@@ -124,7 +124,7 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
     const pubSub = { from: "shop", to: "billing", name: "Shop.PubSub" };
     const ofPool = { pool: {}, groups: [phoenixPubSub({ ...pubSub, topics: ["*"] })] };
     const ofTrackers = {
-      groups: [phoenixPubSub({ ...pubSub, topics: [], presence: true, structs: TRACKER })],
+      groups: [phoenixPubSub({ ...pubSub, topics: [], presence: true, structs: STRUCTS })],
     };
     const ids = ["shop", "billing"];
     await formed(await Promise.all(["a", "b"].map((name) => clusters.bridge(ids, ofPool, { name }))));

@@ -690,7 +690,7 @@ isthmus.yaml:10:32: routes[0].nam is not a key here. Did you mean "name"?
   it("include aliases that are nested too deeply", async () => {
     const levels = Array.from({ length: 20 }, (_, i) => `  - &a${i + 1} [${`*a${i}, `.repeat(9)}*a${i}]`);
     expect((await problemsOf(`x:\n  - &a0 [1]\n${levels.join("\n")}\n`)).problems).toEqual([
-      "8:9 : With its aliases (*name) expanded, the file has more than 1000000 values, which is the limit.",
+      "7:9 : With its aliases (*name) expanded, the file has more than 30000 values, which is the limit.",
     ]);
   });
 
