@@ -74,7 +74,7 @@ ${rest}`;
       writeFileSync(file, configuration(`${denied}watch_config: true\n`));
       bridge.signal("SIGHUP");
       await said("configuration reloaded", 2);
-      writeFileSync(file, configuration(`${ROUTE}watch_config: true\n`));
+      writeFileSync(file, configuration(`${ROUTE}${policy()}watch_config: true\n`));
       await said("configuration reloaded", 3);
       expect(await shop.eval(call)).toBe("3");
 
@@ -82,7 +82,10 @@ ${rest}`;
       const more = `  audit: { node: audit@127.0.0.1, cookie: x_biscuit, listen: { host: 127.0.0.1 }, epmd: { port: ${epmds[0]!.port} } }\n`;
       writeFileSync(
         file,
-        configuration(`${more}${ROUTE}watch_config: true\nlog: { level: debug }\n`, "another_biscuit"),
+        configuration(
+          `${more}${ROUTE}${policy()}watch_config: true\nlog: { level: debug }\n`,
+          "another_biscuit",
+        ),
       );
       await said("configuration reloaded", 4);
       expect(bridge.output).toContain('"node":"audit@127.0.0.1"');
@@ -97,7 +100,7 @@ ${rest}`;
       ).toBe("done");
       await billing.eval("erlang:disconnect_node('bridge@127.0.0.1')");
       await until(() => /cookie/i.test(bridge.output), "the new cookie does not fit");
-      writeFileSync(file, configuration(`${ROUTE}watch_config: true\n`));
+      writeFileSync(file, configuration(`${ROUTE}${policy()}watch_config: true\n`));
       await until(async () => (await shop.eval(call)) === "3", "the old cookie fits again");
       expect(bridge.output).not.toContain("biscuit");
     } finally {

@@ -1,16 +1,11 @@
-import {
-  type Bridge,
-  type BridgeOptions,
-  type GroupOptions,
-  type RemoteClusterOptions,
-  startBridge,
-} from "@isthmus/bridge";
+import type { Bridge, BridgeOptions, GroupOptions, RemoteClusterOptions } from "@isthmus/bridge";
 import type { Logger } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { broadcast, got, member, SOON, size, startScope } from "../support/group-clusters.ts";
+import { startAdapted, withPlainMessages } from "../support/open-pids.ts";
 
 const [A1, B1] = ["a1@127.0.0.1", "b1@127.0.0.1"];
 
@@ -48,12 +43,15 @@ async function bridge(
     hosts: [host],
   });
   const log = (_fields: unknown, message: string): void => void logged.push(message);
-  const started = await startBridge({
-    clusters: { a: cluster("a", A1), b: cluster("b", B1), ...remote },
-    routes: [],
-    ...options,
-    logger: { debug: log, info: log, warn: log, error: log } as Logger,
-  });
+  const started = await startAdapted(
+    {
+      clusters: { a: cluster("a", A1), b: cluster("b", B1), ...remote },
+      routes: [],
+      ...options,
+      logger: { debug: log, info: log, warn: log, error: log } as Logger,
+    },
+    withPlainMessages,
+  );
   bridges.push(started);
   return started;
 }
