@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { startEpmdServer } from "@isthmus/epmd-client";
+import { acceptingRisks } from "./accepted-risks.mjs";
 import { pack } from "./packed.mjs";
 import { digits, method, spread, table } from "./table.mjs";
 
@@ -147,7 +148,7 @@ export async function packed(file, checkout = ROOT) {
 /** Starts the packed `isthmus run` of the given checkout, or of this one. */
 export async function bridge(name, configuration, checkout, core = 1) {
   const file = join(folder, `${name}.yaml`);
-  writeFileSync(file, JSON.stringify(configuration), { mode: 0o600 });
+  writeFileSync(file, acceptingRisks(configuration), { mode: 0o600 });
   const command = await packed("bin/isthmus.js", checkout);
   return start(core, "isthmus started", process.execPath, [command, "run", "--log-format", "json", file]);
 }

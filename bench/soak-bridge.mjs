@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { acceptingRisks } from "./accepted-risks.mjs";
 import { freePort, stopped } from "./soak-node.mjs";
 
 const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
@@ -41,7 +42,7 @@ export class SoakBridge {
   write(changes) {
     const admin = { listen: { host: "127.0.0.1", port: this.port } };
     const all = { ...this.configuration, admin, state_file: join(this.folder, "state", "state"), ...changes };
-    writeFileSync(this.file, JSON.stringify(all), { mode: 0o600 });
+    writeFileSync(this.file, acceptingRisks(all), { mode: 0o600 });
   }
 
   /** Translates a path into the bridge's mount namespace. */

@@ -13,6 +13,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { acceptingRisks } from "./accepted-risks.mjs";
 import { NameServer } from "./name-server.mjs";
 import { method, spread, table, writeTable } from "./table.mjs";
 
@@ -316,7 +317,7 @@ class Calls {
 }
 
 const cluster = (node, ...hosts) => ({ node, cookie: "biscuit", discovery: { hosts } });
-const write = (more) => writeFileSync(file, JSON.stringify(configuration(more)), { mode: 0o600 });
+const write = (more) => writeFileSync(file, acceptingRisks(configuration(more)), { mode: 0o600 });
 
 function configuration(more) {
   const nodes = Object.keys(HOSTS).map((host) => `${host.split(".")[0]}@${host}`);

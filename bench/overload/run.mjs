@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { acceptingRisks } from "../accepted-risks.mjs";
 import { hasExited, startLine, startLoopback, stopAll } from "./line.mjs";
 import { WORKLOADS } from "./workloads.mjs";
 
@@ -171,7 +172,7 @@ async function startNode(cluster, number) {
 
 function startBridge(site) {
   const file = join(folder, `${site}.yaml`);
-  writeFileSync(file, JSON.stringify(configurationOf(site)), { mode: 0o600 });
+  writeFileSync(file, acceptingRisks(configurationOf(site)), { mode: 0o600 });
   const checkout = column.split(",").at(site === "north" ? 0 : -1);
   const command = resolve(checkout, "packages/isthmus/bin/isthmus.js");
   const child = line[site].start(process.execPath, [HEAP, command, "run", file], env);

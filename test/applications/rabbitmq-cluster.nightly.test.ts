@@ -1,8 +1,9 @@
-import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
+import type { Bridge, BridgeOptions } from "@isthmus/bridge";
 import { atom } from "@isthmus/etf";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { describeRabbit } from "../support/rabbitmq.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { findRabbit, type Rabbit, startRabbit } from "./rabbitmq.ts";
 
 const [A, B] = ["rabbit1@127.0.0.1", "rabbit2@127.0.0.1"];
@@ -33,7 +34,7 @@ describeRabbit("RabbitMQ in two clusters that are one", () => {
       routes: [],
       pairs: [{ clusters: ["a", "b"], trust: "full", visible: true }],
     };
-    bridge = await startBridge(options);
+    bridge = await startRiskyBridge(options);
     await rabbits[0]!.started(bridge.node("a"));
     await rabbits[1]!.started(bridge.node("b"));
   });
@@ -64,7 +65,7 @@ describeRabbit("RabbitMQ in two clusters that are one", () => {
     const alone = async (rabbit: Rabbit) =>
       (await rabbit.ctl("-q", "eval", "length(rabbit_nodes:all_running()).")).trim();
     for (const rabbit of rabbits) await expect.poll(() => alone(rabbit), LATER).toBe("1");
-    bridge = await startBridge(options);
+    bridge = await startRiskyBridge(options);
     const seen = () => Promise.all([running("a", A), running("b", B)]).catch(() => []);
     await expect.poll(seen, LATER).toEqual([both, both]);
   });

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { startBridge } from "@isthmus/bridge";
 import { laptopOptions } from "@isthmus/bridge/internal";
 import { webSocket } from "@isthmus/trunk";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -12,6 +11,7 @@ import { type Beam, startBeam } from "../support/beam.ts";
 import { BridgeCommands, command, type RunningBridge, start } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { eachOtp } from "../support/peers.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { makeCertificates } from "../support/trunk-certificates.ts";
 import { until } from "../support/two-clusters.ts";
 
@@ -262,7 +262,7 @@ it("a name may have a dot, and adding or removing it is recorded", async () => {
 });
 
 it("keeps nothing about the cluster's nodes for a person who is not attached", async () => {
-  const own = await startBridge({
+  const own = await startRiskyBridge({
     clusters: {
       shop: {
         node: "door@127.0.0.1",
@@ -384,7 +384,7 @@ it("a laptop reaches only its cluster, even if a rule applies to any cluster", a
   const laptop = { person: "alice", secret: SECRET, server: "the server", open, onPeer() {}, replace: false };
   const options = laptopOptions({ ...laptop, node: "isthmus@127.0.0.1", cookie: "laptop", epmd: own });
   const rule = { action: "allow", from: ["laptop"], to: ["cluster"], rpc: ["erlang:node/0"] } as const;
-  const near = await startBridge({ ...options, policy: [rule] });
+  const near = await startRiskyBridge({ ...options, policy: [rule] });
   const me = await startBeam({ name: "me@127.0.0.1", cookie: "laptop", epmdPort: own.port });
   try {
     await until(

@@ -1,8 +1,9 @@
 // Three clusters at one bridge. What one of them was given works there, and nowhere else.
-import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
+import type { Bridge, BridgeOptions } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { Ends } from "../support/two-bridges.ts";
 import { BRIDGE, ORDERS, TOOLS, until } from "./arena.ts";
 
@@ -53,7 +54,7 @@ describe.each<[string, BridgeOptions["pairs"]]>([
     };
     await Promise.all([start("a", ["a1", "a2"]), start("b", ["b1"]), start("c", ["c1"])]);
     const options: BridgeOptions = { clusters, routes: [...WITHOUT_C_TO_B, route("c", "b")], pairs: pairs! };
-    bridge = ends.add(await startBridge(options), (one) => one.close());
+    bridge = ends.add(await startRiskyBridge(options), (one) => one.close());
     const connected = () => bridge.status().clusters.every(({ connected }) => connected.length > 0);
     await until(connected, "the bridge is connected");
     for (const node of ["a1", "c1"]) {

@@ -16,8 +16,8 @@ const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"]
 export type Release = "today" | "previous";
 
 /**
- * Nodes with the helpers and `service_probe`, and bridges of today's and the previous release. All of them end
- * with the test.
+ * Nodes with the helpers and `service_probe`, and bridges of today's and the previous release. All of them
+ * end with the test.
  */
 export class ServiceScene {
   readonly files = new BridgeCommands();

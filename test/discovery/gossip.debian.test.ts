@@ -28,7 +28,7 @@ function member(
     cookie,
   }: { name?: string; gossip?: object; cookie?: string } = {},
 ): Promise<Member> {
-  const options = { heartbeat_interval: 500, ...gossip };
+  const options = { heartbeat_interval: 500, allowed_nodes: "*", ...gossip };
   return Member.start(host, { name, strategy: "gossip", options, cookie });
 }
 

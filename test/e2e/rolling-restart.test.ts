@@ -1,6 +1,7 @@
-import { type Balance, startBridge } from "@isthmus/bridge";
+import type { Balance } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import {
   BRIDGE,
   Ends,
@@ -31,7 +32,7 @@ const route = (balance: Balance) => ({
 async function direct(balance: Balance) {
   const [shop, billing] = [await startCluster(ends, "shop"), await startCluster(ends, "billing")];
   const clusters = { shop: shop.options, billing: billing.options };
-  const bridge = await startBridge({ clusters, routes: [route(balance)] });
+  const bridge = await startRiskyBridge({ clusters, routes: [route(balance)] });
   return { shop, billing, bridge: ends.add(bridge, (one) => one.close()) };
 }
 

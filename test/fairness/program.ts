@@ -2,6 +2,7 @@
 // nodes that misbehave. Started with what to do as JSON; ends when the process that started it does.
 import type { Logger } from "@isthmus/wire";
 import { withOpenPids } from "../support/open-pids.ts";
+import { unchecked } from "../support/risky-bridges.ts";
 import { MISBEHAVIOURS, type Misbehaviour, type Place } from "./misbehaviours.ts";
 
 /** A bridge of the build at `packages`, or the misbehaving nodes of one cluster. */
@@ -32,7 +33,7 @@ if ("place" in role) {
   const options = JSON.parse(process.argv[2]!, (key, value) =>
     key === "open" ? [webSocket({ url: value, environment: {} })] : value,
   ).bridge as Parameters<typeof startBridge>[0];
-  const bridge = await startBridge({ ...withOpenPids(options), logger: logger() });
+  const bridge = await startBridge({ ...unchecked(withOpenPids(options)), logger: logger() });
   const billing = () => bridge.status().clusters.find(({ id }) => id === "billing")!;
   while (billing().connected.length === 0) await new Promise((resolve) => setTimeout(resolve, 20));
   process.send!("up");

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
+import { acceptingRisks } from "../support/accepted-risks.ts";
 import { command } from "../support/command.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
@@ -98,6 +99,6 @@ export class BridgeProgram extends Program {
   }
 
   #write(configuration: readonly string[]): void {
-    writeFileSync(this.#file, `${configuration.join("\n")}\n`, { mode: 0o600 });
+    writeFileSync(this.#file, acceptingRisks(configuration.join("\n")), { mode: 0o600 });
   }
 }

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { acceptingRisks } from "../support/accepted-risks.ts";
 import { command } from "../support/command.ts";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
@@ -76,7 +77,7 @@ export class Member {
   async startForm(topologies: string, ...args: string[]): Promise<OwnedProcess> {
     const file = join(this.#folder, "isthmus.yaml");
     const node = `node: { name: "${this.node}", cookie: ${COOKIE}, tick_time: ${this.#tickTime} }`;
-    writeFileSync(file, `${node}\n${topologies}`);
+    writeFileSync(file, acceptingRisks(`${node}\n${topologies}`));
     const all = [command, "form", file, ...args];
     this.#form = await this.host.start(`form for ${this.node}`, process.execPath, all);
     return this.#form;

@@ -120,7 +120,7 @@ export const ROWS: readonly Row[] = [
     strategy: "gossip",
     named: "by address",
     known: "by sidecar",
-    open: () => multicast({}),
+    open: () => multicast({ allowed_nodes: "*" }),
   },
   {
     title: "gossip, secret",

@@ -1,11 +1,12 @@
 // All that the fuzzer knows of the bridge is in this file.
 import { inspect } from "node:util";
-import { type Bridge, type PolicyRule, startBridge } from "@isthmus/bridge";
+import type { Bridge, PolicyRule } from "@isthmus/bridge";
 import type { Logger } from "@isthmus/wire";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { ANY_MESSAGE } from "../support/open-pids.ts";
 import type { OtpRelease } from "../support/otp.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import type { Allowed } from "./inputs.ts";
 
 export type Side = "a" | "b";
@@ -70,7 +71,7 @@ export async function startClusters(options: {
       hosts: [name],
     });
     const names = [...JUDGES, "echo", "control"];
-    const bridge: Bridge = await startBridge({
+    const bridge: Bridge = await startRiskyBridge({
       clusters: { a: cluster("a", a), b: cluster("b", b) },
       routes: names.flatMap((name) => [
         { from: "a", to: "b", name, nodes: [b.name], operations: ANY_MESSAGE },

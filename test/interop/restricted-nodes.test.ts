@@ -1,4 +1,4 @@
-import { type Bridge, startBridge } from "@isthmus/bridge";
+import type { Bridge } from "@isthmus/bridge";
 import { staticResolver } from "@isthmus/epmd-client";
 import type { Logger } from "@isthmus/wire";
 import { afterEach, expect, it } from "vitest";
@@ -6,6 +6,7 @@ import { canListenOn } from "../support/addresses.ts";
 import { startBeam } from "../support/beam.ts";
 import { freePort, startEpmd } from "../support/epmd.ts";
 import { connectRaw } from "../support/raw-peer.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { startTwoClusters, until } from "../support/two-clusters.ts";
 
 const hasMoreLoopback = await canListenOn("127.0.0.3");
@@ -31,7 +32,7 @@ it.runIf(hasMoreLoopback)("mirrors in a cluster without epmd connect by themselv
   stops.push(() => a.stop());
   const b = await startBeam({ name: "b1@127.0.0.1", cookie: "cb", epmdPort: epmd.port });
   stops.push(() => b.stop());
-  const bridge = await startBridge({
+  const bridge = await startRiskyBridge({
     clusters: {
       a: {
         node: "bridge@127.0.0.3",

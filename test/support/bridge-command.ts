@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { acceptingRisks } from "./accepted-risks.ts";
 import { command } from "./command.ts";
 import { until } from "./until.ts";
 
@@ -67,10 +68,10 @@ export class BridgeCommands {
   readonly folder = mkdtempSync(join(tmpdir(), "isthmus-bridges-"));
   readonly #started: Started[] = [];
 
-  /** Writes a file that only its owner may read. */
+  /** Writes a file that only its owner may read. A configuration accepts every risk. */
   write(name: string, text: string): string {
     const file = join(this.folder, name);
-    writeFileSync(file, text);
+    writeFileSync(file, name.endsWith(".yaml") ? acceptingRisks(text) : text);
     chmodSync(file, 0o600);
     return file;
   }

@@ -1,13 +1,8 @@
-// Many tests send plain messages, or call, monitor and link to pids. The boundary denies all of that until the
-// options allow it, as "Clusters that trust each other" in the manual describes.
-import {
-  type Bridge,
-  type BridgeOptions,
-  type GroupOptions,
-  type PolicyRule,
-  startBridge,
-} from "@isthmus/bridge";
+// Many tests send plain messages, or call, monitor and link to pids. The boundary denies all of that until
+// the options allow it, as "Clusters that trust each other" in the manual describes.
+import type { Bridge, BridgeOptions, GroupOptions, PolicyRule } from "@isthmus/bridge";
 import { PHOENIX_PUBSUB_SCOPE } from "@isthmus/core";
+import { startRiskyBridge } from "./risky-bridges.ts";
 
 type Entries = Partial<Pick<BridgeOptions, "routes" | "groups" | "policy">>;
 
@@ -63,7 +58,7 @@ export function adaptReloads(bridge: Bridge, adapt: Adapt): Bridge {
 
 /** Starts a bridge whose options, and those of its reloads, pass through `adapt`. */
 export async function startAdapted(options: BridgeOptions, adapt: Adapt = withOpenPids): Promise<Bridge> {
-  return adaptReloads(await startBridge(adapt(options)), adapt);
+  return adaptReloads(await startRiskyBridge(adapt(options)), adapt);
 }
 
 function isPubSub({ scope }: GroupOptions): boolean {

@@ -2,10 +2,10 @@
 // it has decoded.
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { startBridge } from "@isthmus/bridge";
 import { afterAll, expect, it } from "vitest";
 import { freePort } from "../support/epmd.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { BRIDGE, bothWays, Ends, joined, startCluster } from "../support/two-bridges.ts";
 
 const folder = process.env["ISTHMUS_COLLECTOR"] || join(homedir(), ".cache/isthmus/services/collector");
@@ -29,7 +29,7 @@ it.skipIf(folder === "none")("a real Collector takes spans with parents, links a
     routes: [bothWays(shop, "billing")[1], bothWays(billing, "shop")[1]],
     policy: [{ action: "allow", names: ["orders"], trace: true }],
   };
-  const bridge = ends.add(await startBridge(options), (one) => one.close());
+  const bridge = ends.add(await startRiskyBridge(options), (one) => one.close());
   await joined(bridge);
   await expect.poll(() => fetch(`http://127.0.0.1:${http}`).catch(() => undefined)).toBeDefined();
   const call = (name: string) => `catch gen_server:call({${name}, ${BRIDGE}}, {echo, 1})`;

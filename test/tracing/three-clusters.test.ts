@@ -4,11 +4,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { type BridgeOptions, type PolicyRule, startBridge } from "@isthmus/bridge";
+import type { BridgeOptions, PolicyRule } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { freePort } from "../support/epmd.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { SECRET } from "../support/sites.ts";
 import { BRIDGE, Ends, joined, type RealCluster, startCluster, until } from "../support/two-bridges.ts";
 
@@ -78,7 +79,7 @@ beforeAll(async () => {
     trunk: { site: "north", sites: { south: { secret: SECRET, open } } },
   };
   for (const [site, options] of Object.entries({ south, north }))
-    sites[site] = { options, bridge: ends.add(await startBridge(options), (one) => one.close()) };
+    sites[site] = { options, bridge: ends.add(await startRiskyBridge(options), (one) => one.close()) };
   await joined(sites.north.bridge, sites.south.bridge);
 });
 afterAll(() => ends.run());

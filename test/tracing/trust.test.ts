@@ -1,8 +1,9 @@
 // With full trust nothing is classified, and calls go to mirrors. The nodes have the newest release.
-import { startBridge } from "@isthmus/bridge";
+
 import { afterAll, expect, it } from "vitest";
 import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
 import { needsOtp } from "../support/peers.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { Ends, startCluster, until } from "../support/two-bridges.ts";
 
 const ends = new Ends();
@@ -12,7 +13,7 @@ it("carries labels and the tokens of applications between clusters with full tru
   needsOtp(context, 29);
   const [a, b] = await Promise.all(["a", "b"].map((name) => startCluster(ends, name, { otp: 29 })));
   const collector = ends.add(await startCollector(), (one) => one.close());
-  const bridge = await startBridge({
+  const bridge = await startRiskyBridge({
     clusters: { a: a!.options, b: b!.options },
     routes: [],
     pairs: [{ clusters: ["a", "b"], trust: "full" }],

@@ -1,7 +1,7 @@
-import { startBridge } from "@isthmus/bridge";
 import { afterEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { freePort } from "../support/epmd.ts";
+import { startRiskyBridge } from "../support/risky-bridges.ts";
 import { SECRET } from "../support/sites.ts";
 import {
   BRIDGE,
@@ -70,7 +70,7 @@ describe("much on a trunk", () => {
     ]);
     const port = await freePort();
     const south = ends.add(
-      await startBridge({
+      await startRiskyBridge({
         clusters: {
           billing: billing.options,
           stock: stock.options,

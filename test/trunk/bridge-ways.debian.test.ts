@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import type { SiteOptions } from "../../packages/bridge/src/plan/trunk-options.ts";
 import { natsDialer } from "../../packages/trunk/src/nats-dialer.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
+import { acceptingRisks } from "../support/accepted-risks.ts";
 import { command } from "../support/command.ts";
 import { freePort } from "../support/epmd.ts";
 import { startNats } from "../support/nats.ts";
@@ -126,7 +127,7 @@ describe("two commands, from their configurations", () => {
     epmd: { port: ${own.epmd.port} }
     discovery: { strategy: epmd, hosts: [${own.beam.node}] }
 ${rest}`;
-      writeFileSync(file, text, { mode: 0o400 });
+      writeFileSync(file, acceptingRisks(text), { mode: 0o400 });
       const args = [command, "run", file, "--log-format", "json"];
       return ends.add(await OwnedProcess.start(name, process.execPath, args, {}), (one) => one.kill());
     };

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { acceptingRisks } from "../support/accepted-risks.ts";
 import { command } from "../support/command.ts";
 import { startConsul } from "../support/consul.ts";
 import { type CuttingProxy, startCuttingProxy } from "../support/cutting-proxy.ts";
@@ -105,7 +106,7 @@ function standby(service: (typeof SERVICES)[number][0], lease: (typeof SERVICES)
       high_availability: { lease, name: "shop-billing", secret: SECRET, ...own },
     };
     // JSON is YAML
-    writeFileSync(file, JSON.stringify(configuration, null, 2), { mode: 0o400 });
+    writeFileSync(file, acceptingRisks(JSON.stringify(configuration)), { mode: 0o400 });
     const args = [command, "run", file, "--log-format", "json"];
     const process_ = await OwnedProcess.start(`bridge ${number}`, process.execPath, args, {});
     ends.add(process_, (one) => one.kill());

@@ -4,7 +4,8 @@ import { startNode } from "@isthmus/core";
 import { staticResolver } from "@isthmus/epmd-client";
 import type { Logger } from "@isthmus/wire";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type Bridge, type BridgeOptions, type ReloadOptions, startBridge } from "../src/index.ts";
+import { startRiskyBridge } from "../../../test/support/risky-bridges.ts";
+import type { Bridge, BridgeOptions, ReloadOptions } from "../src/index.ts";
 
 const own = (node: string) =>
   ({ node, cookie: "biscuit", listen: { host: "127.0.0.1" }, epmd: false }) as const;
@@ -29,7 +30,7 @@ const AFTER: ReloadOptions = {
 
 let bridge: Bridge;
 beforeEach(async () => {
-  bridge = await startBridge(OPTIONS);
+  bridge = await startRiskyBridge(OPTIONS);
   await dialed([], ["billing2@127.0.0.1", "billing1@127.0.0.1"]);
 });
 afterEach(() => bridge.close());
@@ -62,12 +63,12 @@ it("names the cluster in errors and log lines", async () => {
     billing: { ...own("bridge2@127.0.0.1"), listen: { host: "127.0.0.1", port: taken } },
   };
   const logger = { debug: note, info: note, warn: note, error: note };
-  await expect(startBridge({ clusters, routes: [], logger })).rejects.toMatchObject({
+  await expect(startRiskyBridge({ clusters, routes: [], logger })).rejects.toMatchObject({
     code: "LISTEN_FAILED",
     message: expect.stringMatching(/^The bridge cannot start its node in cluster billing: /),
     context: { cluster: "billing" },
   });
-  const second = await startBridge({
+  const second = await startRiskyBridge({
     clusters: { ...clusters, billing: own("bridge2@127.0.0.1") },
     routes: [],
     logger,

@@ -33,16 +33,28 @@ describe("the topology of the environment", () => {
         LIBCLUSTER_MULTICAST_PORT: "45893",
         LIBCLUSTER_MULTICAST_PORT_IF_ADDR: "127.0.0.1",
         LIBCLUSTER_MULTICAST_TTL: "2",
+        ISTHMUS_GOSSIP_ALLOWED_NODES: "a@*, b@*",
       },
       {
         strategy: "gossip",
-        config: { multicast_addr: "230.1.1.251", port: 45_893, if_addr: "127.0.0.1", multicast_ttl: 2 },
+        config: {
+          multicast_addr: "230.1.1.251",
+          port: 45_893,
+          if_addr: "127.0.0.1",
+          multicast_ttl: 2,
+          allowed_nodes: ["a@*", "b@*"],
+        },
       },
     ],
     [
       "both have variables and one is chosen",
-      { ...kubernetes, LIBCLUSTER_STRATEGY: "gossip", LIBCLUSTER_MULTICAST_ADDR: "233.252.1.32" },
-      { strategy: "gossip", config: { multicast_addr: "233.252.1.32" } },
+      {
+        ...kubernetes,
+        LIBCLUSTER_STRATEGY: "gossip",
+        LIBCLUSTER_MULTICAST_ADDR: "233.252.1.32",
+        ISTHMUS_GOSSIP_ALLOWED_NODES: "*",
+      },
+      { strategy: "gossip", config: { multicast_addr: "233.252.1.32", allowed_nodes: ["*"] } },
     ],
     [
       "only dns_cluster's is",
@@ -64,6 +76,7 @@ describe("the topology of the environment", () => {
       /LIBCLUSTER_STRATEGY is not set, and the other LIBCLUSTER_\* variables belong to different strategies \(gossip and kubernetes\)/,
     ],
     [{ LIBCLUSTER_MULTICAST_PORT: "hunter2" }, /LIBCLUSTER_MULTICAST_PORT must be a whole number/],
+    [{ LIBCLUSTER_MULTICAST_TTL: "1" }, /ISTHMUS_GOSSIP_ALLOWED_NODES is not set/],
     [{ LIBCLUSTER_STRATGY: "hunter2" }, /LIBCLUSTER_STRATGY is unknown. Did you mean LIBCLUSTER_STRATEGY\?/],
   ])("is refused for %j", (env, message) => {
     const { code, message: said, everything } = failure(() => environmentTopology(env));

@@ -69,7 +69,7 @@ describe("discoverNodes", () => {
     const peer = await LoopbackPeer.join();
     onTestFinished(() => peer.close());
     const [clock, logger] = [new FakeClock(), recordingLogger()];
-    const found = discoverNodes(gossip(peer.options), { self, clock, logger });
+    const found = discoverNodes(gossip({ ...peer.options, allowedNodes: ["*"] }), { self, clock, logger });
     await expect.poll(() => clock.pending).toBe(2);
     for (const node of ["a@h", "b@h"]) {
       await peer.send(encodeHeartbeat(node));
@@ -84,7 +84,7 @@ describe("discoverNodes", () => {
     const socket = createSocket("udp4").bind(0);
     onTestFinished(() => void socket.close());
     await once(socket, "listening");
-    const found = discoverNodes(gossip({ port: socket.address().port }), { self });
+    const found = discoverNodes(gossip({ allowedNodes: ["*"], port: socket.address().port }), { self });
     await expect(found).rejects.toThrow(/EADDRINUSE.*Another program uses this port/);
   });
 

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { natsDestination, withDestination } from "./destinations.ts";
 import type { OpenWire } from "./dial.ts";
 import { trunkError } from "./errors.ts";
 import {
@@ -10,7 +11,7 @@ import {
   watchDenied,
 } from "./nats-client.ts";
 import { NatsSubjects } from "./nats-subjects.ts";
-import { natsTarget, readNatsOptions } from "./nats-target.ts";
+import { readNatsOptions } from "./nats-target.ts";
 import { NatsWire, natsClosed } from "./nats-wire.ts";
 import { CONNECTION_ID_BYTES } from "./protocol.ts";
 
@@ -31,8 +32,7 @@ export interface NatsDialerOptions extends NatsOptions {
 export function natsDialer(given: NatsDialerOptions): OpenWire {
   const options = readNatsOptions(given);
   const names = new NatsSubjects(options.prefix);
-  natsTarget(options);
-  return async (signal, link) => {
+  return withDestination(natsDestination(options), async (signal, link) => {
     const subjects = names.dialing(options.site, options.peer, link);
     const connection = await connectNats(given, signal, options.load);
     const wire = new NatsWire({
@@ -72,5 +72,5 @@ export function natsDialer(given: NatsDialerOptions): OpenWire {
       signal.removeEventListener("abort", abort);
     }
     return wire;
-  };
+  });
 }

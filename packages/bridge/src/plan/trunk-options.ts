@@ -6,12 +6,13 @@ import type {
   WebSocketListenerOptions,
 } from "@isthmus/trunk";
 import type { BackoffOptions } from "@isthmus/wire";
+import type { AcceptsWarnings } from "./acceptance.ts";
 
 /** This site's name, and its connections to the bridges of other sites. */
-export interface TrunkOptions {
+export interface TrunkOptions extends AcceptsWarnings {
   /** Our site's name. */
   readonly site: string;
-  /** Address at which other sites connect by WebSocket. @default none */
+  /** Address at which other sites connect by WebSocket. Its `host` defaults to `0.0.0.0`. @default none */
   readonly listen?: Omit<WebSocketListenerOptions, "acceptor">;
   /** NATS system over which other sites connect. @default none */
   readonly nats?: Omit<NatsListenerOptions, "acceptor">;
@@ -20,7 +21,7 @@ export interface TrunkOptions {
 }
 
 /** How to reach and authenticate another site. */
-export interface SiteOptions extends CredentialOptions {
+export interface SiteOptions extends AcceptsWarnings, CredentialOptions {
   /**
    * The transports for connecting to the site, which are tried in turn. Leave this out for a site that
    * connects to us.

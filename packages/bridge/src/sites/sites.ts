@@ -76,7 +76,7 @@ export class Sites {
     const { logger, clock } = this.#options;
     const acceptor = this.#acceptor;
     await this.#listen("listen", trunk.listen, (listen) =>
-      startWebSocketListener({ ...listen, acceptor, logger }),
+      startWebSocketListener({ host: "0.0.0.0", ...listen, acceptor, logger }),
     );
     // Connect in the background, so that this site's own clusters do not have to wait for NATS.
     await this.#listen("nats", trunk.nats, (nats) =>

@@ -2,7 +2,7 @@
 // test/pool has that warning with real nodes.
 import { tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { startTestClusters } from "../../src/testing/index.ts";
+import { startRiskyClusters } from "../../../../test/support/risky-bridges.ts";
 
 it.each([
   { own: "blue", other: "blue", isDuplicate: false },
@@ -11,7 +11,7 @@ it.each([
   { own: "", other: "blue", isDuplicate: true },
   { own: "", other: "", isDuplicate: true },
 ])("only bridges of one pool may export the same groups: %j", async ({ own, other, isDuplicate }) => {
-  await using clusters = await startTestClusters({
+  await using clusters = await startRiskyClusters({
     clusters: { shop: ["shop1"], billing: ["billing1"] },
     groups: [{ from: "shop", to: "billing", groups: ["orders"] }],
     ...(own !== "" && { pool: { name: own } }),

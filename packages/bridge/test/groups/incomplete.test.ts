@@ -1,10 +1,10 @@
 import { startPg } from "@isthmus/core";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { startTestClusters } from "../../src/testing/index.ts";
+import { startRiskyClusters } from "../../../../test/support/risky-bridges.ts";
 
 it("an entry is incomplete only while a member is left out", async () => {
-  await using clusters = await startTestClusters({
+  await using clusters = await startRiskyClusters({
     clusters: { shop: ["shop1"], billing: ["billing1"] },
     groups: [{ from: "shop", to: "billing", groups: ["orders"], maxMembersPerGroup: 1 }],
   });

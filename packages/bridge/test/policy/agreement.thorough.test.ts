@@ -2,8 +2,8 @@ import { startNode, startPg } from "@isthmus/core";
 import { atom, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { isNightly } from "../../../../test/support/nightly.ts";
+import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
 import { explain } from "../../src/advice/index.ts";
-import { startBridge } from "../../src/index.ts";
 import { generate, NODES } from "./generated.ts";
 import { observe } from "./observed.ts";
 
@@ -13,7 +13,10 @@ it.each([
   ["without mirrors", []],
   ["with a mirror", [{ from: "shop", to: "billing", nodes: [NODES.billing[1]!] }]],
 ])("explain agrees with what a running bridge does, %s", { timeout: 600_000 }, async (_title, mirrors) => {
-  const world = await observe({ startBridge, explain, startNode, startPg, atom, tuple }, mirrors);
+  const world = await observe(
+    { startBridge: startRiskyBridge, explain, startNode, startPg, atom, tuple },
+    mirrors,
+  );
   const counts = { crossed: 0, stopped: 0 };
   try {
     for (let seed = 0; seed < SEEDS; seed++) {

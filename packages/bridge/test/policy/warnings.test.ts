@@ -12,9 +12,10 @@ const allowFunction = (text: string): PolicyRule => ({
   nodes: ["billing1@h"],
 });
 
+/** A risk counts as a warning here, because its entry can accept it. */
 const problemsOf = (options: Partial<BridgeOptions>): string[] =>
   checkOptions({ clusters: CLUSTERS, routes: [], ...options }).map(
-    ({ severity, path, message }) => `${severity}: ${path.join(".")} ${message}`,
+    ({ name, path, message }) => `${name === undefined ? "error" : "warning"}: ${path.join(".")} ${message}`,
   );
 const only = (text: string) => [expect.stringContaining(text)];
 
@@ -71,8 +72,8 @@ describe("a rule that an earlier one overrules", () => {
       "1.names.1 is never denied",
     ],
     [
-      { action: "allow", names: ["ord*"] },
-      { action: "deny", names: ["orders*"], operations: ["cast"] },
+      { action: "allow", from: ["shop"], names: ["ord*"] },
+      { action: "deny", from: ["shop"], names: ["orders*"], operations: ["cast"] },
       "1.names.0 is never denied",
     ],
     [
@@ -81,7 +82,7 @@ describe("a rule that an earlier one overrules", () => {
       "1.rpc.0 is never denied",
     ],
     [
-      { action: "allow", pid: true },
+      { action: "allow", from: Object.keys(CLUSTERS), pid: true },
       { action: "deny", pid: true, operations: ["link"] },
       "1.pid is never denied",
     ],
@@ -185,7 +186,7 @@ describe("a deny rule whose name matches no route", () => {
 
 it("a node condition for a cluster of another site gets a warning", () => {
   const clusters = { shop: CLUSTERS.shop, billing: { site: "south" } };
-  const trunk = { site: "north", listen: { port: 0 }, sites: { south: {} } };
+  const trunk = { site: "north", listen: { host: "127.0.0.1", port: 0 }, sites: { south: {} } };
   const policy = [{ action: "deny", to: ["billing"], toNodes: ["billing2@h"] }] as const;
   expect(problemsOf({ clusters, trunk, policy })).toEqual(only("policy.0.toNodes never matches in billing"));
 });

@@ -1,6 +1,7 @@
 // One bridge process: it starts, reloads, stops, crashes or is cut off.
-import { startBridge } from "@isthmus/bridge";
+
 import { atom } from "@isthmus/etf";
+import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
 import { network } from "./network.ts";
 import { after, now } from "./time.ts";
 import { bridgeName, CLUSTERS, clusterOf, otherCluster } from "./topology.ts";
@@ -37,7 +38,7 @@ export class Replica {
       else history.note(() => `${this.label}: ${message} ${JSON.stringify(fields)}`);
     };
     const logger = { debug: () => undefined, info: log, warn: log, error: log };
-    this.bridge = await startBridge({ ...this.#options, logger });
+    this.bridge = await startRiskyBridge({ ...this.#options, logger });
     for (const id of CLUSTERS)
       this.#recordQueues(this.bridge.router(id), this.bridge.router(otherCluster(id)));
   }

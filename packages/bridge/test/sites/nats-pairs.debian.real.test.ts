@@ -1,5 +1,6 @@
-import { type Bridge, startBridge } from "@isthmus/bridge";
+import type { Bridge } from "@isthmus/bridge";
 import { afterEach, expect, it } from "vitest";
+import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
 import { BRIDGE, bothWays, Ends, joined, startCluster, until } from "../../../../test/support/two-bridges.ts";
 import { natsDialer } from "../../../trunk/src/nats-dialer.ts";
 import { NatsWithRights, type Rights } from "../../../trunk/test/nats-rights.ts";
@@ -29,8 +30,8 @@ it("NATS permissions are granted and revoked per pair of clusters: one pair fail
   const log = (fields: object, message: string): void =>
     void lines.push(`${message} ${JSON.stringify(fields)}`);
   const as = (name: string) => ({ ...nats.as(name), backoff: { firstMs: 20, maxMs: 200 } });
-  const start = async (options: Parameters<typeof startBridge>[0]): Promise<Bridge> =>
-    ends.add(await startBridge(options), (one) => one.close());
+  const start = async (options: Parameters<typeof startRiskyBridge>[0]): Promise<Bridge> =>
+    ends.add(await startRiskyBridge(options), (one) => one.close());
   const south = await start({
     clusters: {
       billing: billing.options,

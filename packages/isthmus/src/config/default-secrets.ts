@@ -17,18 +17,26 @@ export function defaultSecretWarning(
   path: OptionPath,
   writtenAt: (path: OptionPath) => string | undefined,
 ): string | undefined {
+  if (!admitsPeers(path, writtenAt) || !isMadeOfDefaults(written)) return undefined;
+
+  const danger = path.at(-2) === "config" ? "announce nodes" : "connect";
+  const advice = isAt(path, LISTED_COOKIE)
+    ? 'Write "${NAME:-}", which skips the entry instead.'
+    : "Write ${NAME} without a default, so that a missing variable is an error.";
+  return `has a default, so anyone who knows that default can ${danger} while the variable is empty. ${advice}`;
+}
+
+/** Whether the value at `path` is a secret that lets its holder in. */
+export function admitsPeers(path: OptionPath, writtenAt: (path: OptionPath) => string | undefined): boolean {
   const isListed = isAt(path, LISTED_COOKIE) && typeof path.at(-1) === "number";
   const isGossip =
     isAt(path.slice(-2), "config.secret") &&
     /gossip/i.test(writtenAt([...path.slice(0, -2), "strategy"]) ?? "");
-  const admitsPeers = isListed || isGossip || SINGLE_SECRETS.some((place) => isAt(path, place));
-  if (!admitsPeers || !isMadeOfDefaults(written)) return undefined;
+  return isListed || isGossip || SINGLE_SECRETS.some((place) => isAt(path, place));
+}
 
-  const danger = isGossip ? "announce nodes" : "connect";
-  const advice = isListed
-    ? 'Write "${NAME:-}", which skips the entry instead.'
-    : "Write ${NAME} without a default, so that a missing variable is an error.";
-  return `has a default, so anyone who knows that default can ${danger} while the variable is empty. ${advice}`;
+export function isCookie([section, second, third]: OptionPath): boolean {
+  return (section === "clusters" && third === "cookie") || (section === "node" && second === "cookie");
 }
 
 function isAt(path: OptionPath, place: string): boolean {

@@ -28,7 +28,7 @@ export function warnOfUnusedTls(
     if (urlOption === undefined) return;
     // The machine that runs the file may have a variable with an https:// URL.
     if (reader.withoutSecrets && !Object.keys(options).some((key) => names.get(key) === urlOption)) return;
-    for (const key of keys) reader.warn(key, withoutHttps(snakeCase(urlOption)), "no_effect");
+    for (const key of keys) reader.warn(key, withoutHttps(snakeCase(urlOption)), "no_protection");
   };
 
   for (const [key, value] of Object.entries(options)) {

@@ -29,11 +29,16 @@ export function port(module: string, options: Options, old?: boolean): Ported {
         "The strategy has no hosts, so libcluster connected no nodes. List the nodes under hosts.",
       );
     case "Cluster.Strategy.Gossip": {
-      if (!("max_new_node_names" in options)) return gossip("gossip", options, old);
-      const ported = gossip("gossip", options, false);
-      ported.comments.push(
-        "libcluster did not count a name that was already an atom on the node. isthmus form counts it against max_new_node_names, unless the node is connected to it. Only a restart of isthmus form resets the count.",
-      );
+      const hasLimit = "max_new_node_names" in options;
+      const ported = gossip("gossip", options, hasLimit ? false : old);
+      if (!("secret" in options))
+        ported.comments.push(
+          'A line is missing: without a secret, anyone on the network can make the node dial them. Add allowed_nodes: "NAME@10.0.0.*" to config, or accept_warnings: open_gossip to this topology.',
+        );
+      if (hasLimit)
+        ported.comments.push(
+          "libcluster did not count a name that was already an atom on the node. isthmus form counts it against max_new_node_names, unless the node is connected to it. Only a restart of isthmus form resets the count.",
+        );
       return ported;
     }
     case "Cluster.Strategy.AuthenticatedGossip": {

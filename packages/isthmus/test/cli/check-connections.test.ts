@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { IsthmusError } from "@isthmus/wire";
 import { expect, it, onTestFinished } from "vitest";
+import { acceptingRisks } from "../../../../test/support/accepted-risks.ts";
 import { freePort } from "../../../../test/support/epmd.ts";
 import { missingScopes, reasonOf } from "../../src/cli/check-connections.ts";
 import { isthmus } from "./support/isthmus.ts";
@@ -43,7 +44,7 @@ it("names each function once, and gives a cluster that is away one line", async 
   const routes = [
     { from: "shop", to: "billing", function: ["api:a/0", "api:b/0", "api:c/0"], nodes: "billing@127.0.0.1" },
   ];
-  writeFileSync(file, JSON.stringify({ clusters, routes }), { mode: 0o600 });
+  writeFileSync(file, acceptingRisks(JSON.stringify({ clusters, routes })), { mode: 0o600 });
 
   expect((await isthmus(["check", file])).stdout).toContain("api:b/0");
   const { status, stdout } = await isthmus(["check", "--connect", file]);

@@ -3,6 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, it, vi } from "vitest";
 import { type CheckOptions, check } from "../../src/cli/commands/check.ts";
+import { listRisksAsWarnings } from "../config/support.ts";
+
+listRisksAsWarnings();
 
 const folder = mkdtempSync(join(tmpdir(), "isthmus-strict-"));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -4,10 +4,11 @@ import { createSocket } from "node:dgram";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startBridge } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { acceptingRisks } from "../../../../test/support/accepted-risks.ts";
 import { type Beam, startBeam } from "../../../../test/support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../../../../test/support/epmd.ts";
+import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
 import { heartbeatKey, sealHeartbeat } from "../../../strategies/src/authenticated-gossip/packet.ts";
 import { encodeHeartbeat } from "../../../strategies/src/gossip/packet.ts";
 import { answerTo, NameServer } from "../../../strategies/test/dns/name-server.ts";
@@ -50,7 +51,7 @@ async function expectFailure(args: string[], cause: string): Promise<void> {
 
 function write(content: object): string {
   const file = join(folder, `${files++}.yaml`);
-  writeFileSync(file, JSON.stringify(content), { mode: 0o600 });
+  writeFileSync(file, acceptingRisks(JSON.stringify(content)), { mode: 0o600 });
   return file;
 }
 
@@ -139,7 +140,7 @@ describe("check --connect", () => {
       listen: { host: "127.0.0.1", port: 0 },
       epmd: { host: "127.0.0.1", port: epmd.port },
     });
-    const inner = await startBridge({
+    const inner = await startRiskyBridge({
       clusters: { a: cluster("a@localhost"), b: cluster("b@localhost") },
       routes: [],
     });

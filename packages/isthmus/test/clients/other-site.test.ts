@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startBridge } from "@isthmus/bridge";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { freePort } from "../../../../test/support/epmd.ts";
+import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
 import { PubSubWatcher } from "../../../bridge/src/clients/pubsub-watcher.ts";
 import { SiteReports } from "../../../bridge/src/clients/site-reports.ts";
 import { stateOf } from "../../../bridge/src/router/state-of.ts";
@@ -34,7 +34,7 @@ async function startSites({ hasLocalSource = false } = {}) {
   const scene = new Scene();
   const [shop, port] = [await scene.shop(), await freePort()];
   const { clusters } = scene.options();
-  const south = await startBridge({
+  const south = await startRiskyBridge({
     clusters: { shop: clusters.shop, web: { site: "north", clients: true } },
     routes: [{ from: "shop", to: "web", name: "sink" }],
     groups: [toWeb()],

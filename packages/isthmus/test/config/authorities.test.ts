@@ -3,6 +3,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { Certificates } from "../../../../test/support/certificates.ts";
 import { parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const DAY_MS = 86_400_000;
 const OWN = "certificate: own.pem, key: own.key";

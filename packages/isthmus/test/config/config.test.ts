@@ -6,7 +6,9 @@ import { isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
 import { type BridgeConfig, type ParseConfigOptions, parseConfig } from "../../src/config/config.ts";
 import type { ConfigProblem } from "../../src/config/problem.ts";
-import { ownCluster } from "./support.ts";
+import { listRisksAsWarnings, ownCluster } from "./support.ts";
+
+listRisksAsWarnings();
 
 const SMALL = `clusters:
   shop:

@@ -6,7 +6,9 @@ import { Cookie } from "@isthmus/dist-handshake";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { loadConfig } from "../../src/config/config.ts";
 import { userCookie } from "../../src/running-node.ts";
-import { ownCluster, refusalOf } from "./support.ts";
+import { listRisksAsWarnings, ownCluster, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 let folder: string;
 

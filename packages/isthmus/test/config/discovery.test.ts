@@ -2,7 +2,9 @@ import { describe, expect, it } from "vitest";
 import type { OwnClusterOptions } from "../../../bridge/src/plan/options.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, parseConfig } from "../../src/config/config.ts";
-import { ownCluster, refusalOf } from "./support.ts";
+import { listRisksAsWarnings, ownCluster, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const parse = (discovery: string, env: Readonly<Record<string, string>> = {}): Promise<BridgeConfig> =>
   parseConfig(

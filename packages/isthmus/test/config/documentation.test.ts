@@ -24,8 +24,7 @@ afterAll(() => certificates.remove());
 /** The contents of the files that examples name. */
 function content(path: string): string {
   if (path.endsWith("/database")) return "postgres://isthmus@db.example/isthmus\n";
-  if (path.endsWith(".cookie")) return `${SECRET}${path}\n`;
-  if (!/\.(pem|key|crt)$/.test(path)) return `${SECRET}\n`;
+  if (!/\.(pem|key|crt)$/.test(path)) return `${SECRET}${path.replace(/\W/g, "")}\n`;
   const { ca, key, cert } = certificates.tls.accept;
   return String(/ca\.(pem|crt)$/.test(path) ? ca : path.endsWith(".key") ? key : cert);
 }

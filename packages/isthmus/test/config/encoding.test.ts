@@ -3,7 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { loadConfig, parseConfig } from "../../src/config/config.ts";
-import { ownCluster, refusalOf } from "./support.ts";
+import { listRisksAsWarnings, ownCluster, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const TEXT = `# a café
 clusters:

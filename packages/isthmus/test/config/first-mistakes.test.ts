@@ -1,6 +1,9 @@
 // The mistakes that people make in their first files, and while they rotate a cookie.
 import { describe, expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const [NEW, OLD] = ["new-cookie-0123456789", "old-cookie-0123456789"];
 const env = { NEW, OLD, BOTH: `${NEW},${OLD}`, EMPTY: "" };

@@ -6,7 +6,9 @@ import { VERDICT } from "../../../bridge/src/policy/decision.ts";
 import { OPERATION } from "../../../bridge/src/policy/operation.ts";
 import { Policy } from "../../../bridge/src/policy/policy.ts";
 import { parseConfig } from "../../src/config/config.ts";
-import { refusalOf } from "./support.ts";
+import { listRisksAsWarnings, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const HEAD = `
 clusters:

@@ -40,8 +40,8 @@ it.each([
     .join("\n")
     .replace(/\w+: about\(|".*?"|^ *(\/\/|\/?\*).*/gm, "");
   // These sections are passed on whole. Either the compiler checks their keys, or they are made from the
-  // options.
-  const passedOn = /^(routes|mirrors|groups|pairs|policy|log)\b|\b(limits|guard|removal|database)\./;
+  // options. `home` can only be true, so its presence is all that is read.
+  const passedOn = /^(routes|mirrors|groups|pairs|policy|log)\b|\b(limits|guard|removal|database)\.|\.home$/;
 
   const paths = keyFacts(schema).map(({ path }) => path);
   const isRead = (path: string) => new RegExp(`\\b${path.split(".").at(-1)}\\b`).test(code);

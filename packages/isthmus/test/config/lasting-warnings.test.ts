@@ -3,6 +3,9 @@ import { describe, expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
 import type { ConfigProblem } from "../../src/config/problem.ts";
 import { parseFormConfig } from "../../src/form/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const LITERAL = "Vq3xN8dKw2LpZ7rTm4";
 const env = { SHOP: "Xhd7dhJ3kd9Q", BILLING: "Kd82hdUz73hw", SECRET: "0123456789abcdef0" };

@@ -2,7 +2,9 @@ import { hostname } from "node:os";
 import { expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
 import type { Overrides } from "../../src/config/overrides.ts";
-import { ownCluster, refusalOf } from "./support.ts";
+import { listRisksAsWarnings, ownCluster, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const BY_DNS = { strategy: "dns-poll", config: { query: "10.0.0.1", node_basename: "app" } };
 const cluster = (name: string) => ({ cookie: `the-cookie-of-${name}`, discovery: BY_DNS });

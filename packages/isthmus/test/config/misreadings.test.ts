@@ -4,7 +4,9 @@ import { parseConfig } from "../../src/config/config.ts";
 import { secretWarning } from "../../src/config/misreadings.ts";
 import type { ReadConfigOptions } from "../../src/config/reader.ts";
 import { parseFormConfig } from "../../src/form/config.ts";
-import { refusalOf } from "./support.ts";
+import { listRisksAsWarnings, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const CLUSTERS = `clusters:
   shop: { node: to_billing@10.0.0.5, cookie: shop-cookie-12345 }

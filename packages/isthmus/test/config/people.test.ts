@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { parseConfig } from "../../src/config/config.ts";
-import { refusalOf } from "./support.ts";
+import { listRisksAsWarnings, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 const SECRET = "0123456789abcdef0123";
 const FILE = `
@@ -29,7 +31,7 @@ it.each(["allow: {}", "allow:"])("the last person can be removed: %s", async (al
 
 it("warns about ws:// on anything but loopback", async () => {
   const { warnings } = await parse(FILE.replace("host: 127.0.0.1, ", ""));
-  expect(warnings).toMatchObject([{ key: "trunk.listen", message: expect.stringContaining("ws://") }]);
+  expect(warnings).toMatchObject([{ key: "trunk.listen", message: expect.stringContaining("unencrypted") }]);
 });
 
 it.each([

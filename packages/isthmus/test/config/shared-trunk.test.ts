@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const N = `\${INSTANCE}`;
 const nats = (prefix: string): string => `nats: { servers: "nats://nats.example", prefix: "${prefix}" }`;

@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const CLUSTERS = `
 clusters:

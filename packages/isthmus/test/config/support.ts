@@ -1,6 +1,20 @@
 import { isIsthmusError } from "@isthmus/wire";
+import { afterEach, beforeEach, type MockInstance, vi } from "vitest";
 import type { OwnClusterOptions } from "../../../bridge/src/plan/options.ts";
 import type { BridgeConfig } from "../../src/config/config.ts";
+import { YamlSource } from "../../src/config/yaml-source.ts";
+
+/**
+ * In the calling file's tests, a configuration loads despite its risks, which are listed among its warnings.
+ * risks.test.ts checks that they are refused.
+ */
+export function listRisksAsWarnings(): void {
+  let refusal: MockInstance;
+  beforeEach(() => {
+    refusal = vi.spyOn(YamlSource.prototype, "refuseRisks").mockReturnValue();
+  });
+  afterEach(() => refusal.mockRestore());
+}
 
 /** The error message for a configuration, or an empty string if it is accepted. */
 export async function refusalOf(parsed: Promise<unknown>): Promise<string> {

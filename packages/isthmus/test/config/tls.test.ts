@@ -6,7 +6,9 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type Certificates, makeCertificates } from "../../../../test/support/beam-certificates.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, parseConfig } from "../../src/config/config.ts";
-import { ownCluster, refusalOf } from "./support.ts";
+import { listRisksAsWarnings, ownCluster, refusalOf } from "./support.ts";
+
+listRisksAsWarnings();
 
 let made: Certificates;
 beforeAll(() => {

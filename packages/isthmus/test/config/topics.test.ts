@@ -2,6 +2,9 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const CLUSTERS = `clusters:
   shop: { node: bridge@10.0.0.5, cookie: "\${SHOP}" }
@@ -76,7 +79,7 @@ describe("the entry of a PubSub", () => {
     "users/#",
     "users:%",
   ])("warns that %s does not exclude what it seems to", async (topic) => {
-    expect(await excluding(topic)).toEqual(["misread"]);
+    expect(await excluding(topic)).toEqual(["no_protection"]);
   });
 
   it.each([
@@ -120,7 +123,7 @@ describe("the entry of a PubSub", () => {
 
   it("warns about a rule that takes a topic for a group", async () => {
     const rule = 'policy: [{ action: deny, groups: "users_sessions:*" }]';
-    expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a", rule)).toEqual(["no_effect"]);
+    expect(await warnings("phoenix_pubsub: Shop.PubSub, topics: a", rule)).toEqual(["no_protection"]);
   });
 });
 

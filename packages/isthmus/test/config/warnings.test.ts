@@ -4,6 +4,9 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, loadConfig, parseConfig } from "../../src/config/config.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+listRisksAsWarnings();
 
 const SAFE = `clusters:
   shop: { node: bridge@10.0.0.5, cookie: "\${SHOP}" }
@@ -100,7 +103,7 @@ admin: {}
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'ws://b.example/x', secret: 0123456789abcdef0 } } }",
-      "trunk.sites.b.connect has the unencrypted URL ws://b.example/x",
+      "trunk.sites.b.connect connects to b.example without encryption",
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'wss://b.example', secret: &one 0123456789abcdef0 }, c: { connect: 'wss://c.example', secret: *one } } }",
@@ -233,7 +236,7 @@ admin: {}
     try {
       const written = SAFE.replace('"${BILLING}"', "s3cret-for-billing");
       expect(await load(written, 0o644)).toEqual([
-        `3 clusters.billing.cookie is a secret, but every user can read this file. Move the secret into a variable or a file of its own. Or, if Isthmus runs as this file's owner, run: chmod 600 ${file}`,
+        `3 clusters.billing.cookie is a secret, but every user can read this file. Move the secret into a variable or a file of its own. Or, if Isthmus runs as this file's owner, run "chmod 600 ${file}".`,
       ]);
       expect(await load(written, 0o640)).toEqual([]);
       const address = `trunk: { site: a, sites: { b: { connect: "wss://b.example/x", secret: "\${TRUNK}" } } }\n`;
@@ -266,7 +269,7 @@ describe("a probable mistake", () => {
     expect(await warningsOf(route, listed)).toEqual([
       "4 routes[0].nodes[1] is not among the hosts of billing: billing1@10.0.0.7, billing2@10.0.0.8. Correct the name, or add the node to hosts.",
     ]);
-    const found = listed.replace("hosts: [billing1", "strategy: gossip, hosts: [billing1");
+    const found = listed.replace("hosts: [billing1", "strategy: local-epmd, hosts: [billing1");
     expect(await warningsOf(route, found)).toEqual([]);
   });
 

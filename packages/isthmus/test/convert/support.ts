@@ -7,7 +7,7 @@ import { parseFormConfig } from "../../src/form/config.ts";
 
 /** The result of a conversion. */
 export interface Converted {
-  /** The YAML under `topologies:`, without its indentation. */
+  /** The YAML under `topologies:`, without its indentation and the comments about open gossip. */
   readonly topologies: string;
   /** The comments at the top of the file. */
   readonly notes: string;
@@ -33,7 +33,7 @@ export async function converted(
     const [head, topologies] = yaml.split("\ntopologies:\n") as [string, string];
     return {
       yaml,
-      topologies: topologies.replace(/^ {2}/gm, ""),
+      topologies: topologies.replace(/^ {2}/gm, "").replace(/^(# )*# A line is missing.*\n/gm, ""),
       notes: head.split('\n# Run "isthmus form')[0]!,
     };
   } finally {
@@ -41,10 +41,14 @@ export async function converted(
   }
 }
 
-/** Checks that `isthmus form` accepts a configuration unchanged. @throws IsthmusError `CONFIG_INVALID` */
+/** Checks that `isthmus form` accepts a configuration, once the line that it asks for is there. */
 export async function checkForm(yaml: string, variables: Readonly<Record<string, string>> = {}) {
-  const env = { RELEASE_NODE: "app@10.0.0.5", RELEASE_COOKIE: "c", ...variables };
-  return await parseFormConfig(yaml, { file: "isthmus.yaml", env });
+  const env = { RELEASE_NODE: "app@10.0.0.5", RELEASE_COOKIE: "the-cookie-of-the-app", ...variables };
+  const completed = yaml.replace(
+    /(# A line is missing.*\n(?: *#.*\n)* {2}\S+:\n)/g,
+    "$1    accept_warnings: open_gossip\n",
+  );
+  return await parseFormConfig(completed, { file: "isthmus.yaml", env });
 }
 
 /** A `mix.lock` with this version of libcluster. */

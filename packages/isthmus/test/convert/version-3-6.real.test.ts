@@ -26,6 +26,12 @@ beforeAll(async () => {
   ({ topologies } = await checkForm(result.yaml, { SECRET: "hush" }));
 });
 
+it("says which line an open gossip lacks", async () => {
+  const result = await converted(CONFIG);
+  expect(result.yaml).toMatch(/# A line is missing: .*allowed_nodes.*\n(.*#.*\n)* {2}limited:/);
+  expect(result.yaml.match(/A line is missing/g)).toHaveLength(1);
+});
+
 it.each([
   ["sealed", { strategy: "authenticated-gossip", config: { secret: "hush", max_clock_skew: 5000 } }, /^$/],
   ["cookie", { strategy: "authenticated-gossip" }, /^# The key comes from node.cookie.*\n$/],

@@ -53,7 +53,12 @@ describe("the configuration of isthmus form", () => {
   });
 
   it("needs no file if a release's environment has all settings", async () => {
-    const env = { RELEASE_NODE: "app", RELEASE_COOKIE: "release_biscuit", LIBCLUSTER_STRATEGY: "gossip" };
+    const env = {
+      RELEASE_NODE: "app",
+      RELEASE_COOKIE: "release_biscuit",
+      LIBCLUSTER_STRATEGY: "gossip",
+      ISTHMUS_GOSSIP_ALLOWED_NODES: "*",
+    };
     const more = { LIBCLUSTER_MULTICAST_ADDR: "230.1.1.2", LIBCLUSTER_MULTICAST_PORT: "45000" };
     const { node, topologies } = await loadFormConfig(undefined, { ...env, ...more });
     expect(node.name).toMatch(/^app@[^.]+$/);
@@ -87,7 +92,7 @@ describe("the configuration of isthmus form", () => {
     const env = { RELEASE_NAME: "app", RELEASE_ROOT: root, ERL_DIST_PORT: "6789" };
     const read = (name: string, more = {}) =>
       parseFormConfig(
-        `{ node: { name: "${name}", cookie: "\${RELEASE_COOKIE}" }, topologies: { t: { strategy: gossip } } }`,
+        `{ node: { name: "${name}", cookie: "\${RELEASE_COOKIE}" }, topologies: { t: { strategy: local-epmd } } }`,
         { file: "form.yaml", env: { ...env, ...more } },
       );
     const { node } = await read("${RELEASE_NODE}");

@@ -1,14 +1,16 @@
 /** @module @isthmus/strategies/gossip */
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
+import { optionInvalid } from "../errors.ts";
 import type { OptionsInput } from "../options.ts";
 import { about, text, whole } from "../schemas.ts";
+import { OPEN_GOSSIP } from "./open-gossip.ts";
 import { GOSSIP_OPTIONS, gossipStrategy } from "./options.ts";
 import { plainFormat } from "./packet.ts";
 
 const OPTIONS = {
   secret: about(
-    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with this secret are ignored.",
+    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with this secret are ignored. Either this or `allowed_nodes` is required.",
     v.optional(text),
     {
       secret: true,
@@ -28,20 +30,20 @@ export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
  * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as
  * libcluster's `Cluster.Strategy.Gossip`, including encrypted heartbeats.
  *
- * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. A
- * secret makes that harder, but only `authenticatedGossip` prevents it.
+ * Heartbeats are not authenticated. Anyone who can send to the multicast group could make us dial any node,
+ * so `secret` or `allowedNodes` is required. Only `authenticatedGossip` prevents it altogether.
  */
 export const gossip = defineStrategy({
   name: "gossip",
   options: OPTIONS,
-  create: (given) =>
-    gossipStrategy("gossip", given, (context, { multicastAddr: group, port }) => {
-      const { secret, allowedNodes, maxNewNodeNames } = given;
-      if (secret === undefined && allowedNodes === undefined)
-        context.logger.info({ group, port }, "gossip without secret or allowed_nodes");
-      return {
-        format: plainFormat(secret),
-        admits: (node) => context.admitsName?.(node, maxNewNodeNames) ?? true,
-      };
-    }),
+  create(given) {
+    const { secret, allowedNodes, maxNewNodeNames } = given;
+    const strategy = gossipStrategy("gossip", given, (context) => ({
+      format: plainFormat(secret),
+      admits: (node) => context.admitsName?.(node, maxNewNodeNames) ?? true,
+    }));
+    if (secret !== undefined || allowedNodes !== undefined) return strategy;
+    const message = `It ${OPEN_GOSSIP} To accept this risk, set allowed_nodes to "*".`;
+    throw optionInvalid("gossip", "allowedNodes", message);
+  },
 });

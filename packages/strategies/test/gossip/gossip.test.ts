@@ -12,6 +12,7 @@ import { LoopbackPeer } from "./loopback-peer.ts";
 const hasBroadcast = await canBroadcastTo("127.255.255.255");
 
 const SELF = "me@127.0.0.1";
+const OPEN = { allowedNodes: ["*"] };
 
 async function join(to?: string): Promise<LoopbackPeer> {
   const peer = await LoopbackPeer.join(to);
@@ -26,7 +27,7 @@ async function group(
 ) {
   const peer = await join(to);
   const clock = new FakeClock();
-  const run = runStrategy(gossip({ ...peer.options, ...options }), { clock, self: SELF, compat });
+  const run = runStrategy(gossip({ ...OPEN, ...peer.options, ...options }), { clock, self: SELF, compat });
   // The strategy is listening once it has sent its first heartbeat or, without `announce`, has set its timer.
   const listening = async (): Promise<void> => {
     if (options.announce === false) await expect.poll(() => clock.pending).toBe(1);
@@ -144,7 +145,7 @@ describe("the strategy gossip", () => {
   it("sends nothing in a dry run", async () => {
     const peer = await join();
     const clock = new FakeClock();
-    const run = runStrategy(gossip(peer.options), { clock, passive: true });
+    const run = runStrategy(gossip({ ...OPEN, ...peer.options }), { clock, passive: true });
     await expect.poll(() => clock.pending).toBe(1);
     clock.advance(5000);
     await peer.send(encodeHeartbeat("a@h"));
@@ -240,7 +241,7 @@ describe("the strategy gossip", () => {
     const taken = createSocket("udp4").bind(0);
     await once(taken, "listening");
     const clock = new FakeClock();
-    const strategy = gossip({ port: taken.address().port, multicastIf: "127.0.0.1" });
+    const strategy = gossip({ ...OPEN, port: taken.address().port, multicastIf: "127.0.0.1" });
     const run = runStrategy(strategy, { clock });
     await expect.poll(run.failure).toMatchObject({
       code: "DISCOVERY_FAILED",
@@ -257,7 +258,13 @@ describe("the strategy gossip", () => {
     const clock = new FakeClock();
     // there is no route from loopback to another network
     const run = runStrategy(
-      gossip({ port: 45_000, ifAddr: "127.0.0.1", multicastAddr: "198.51.100.255", broadcastOnly: true }),
+      gossip({
+        ...OPEN,
+        port: 45_000,
+        ifAddr: "127.0.0.1",
+        multicastAddr: "198.51.100.255",
+        broadcastOnly: true,
+      }),
       { clock },
     );
     const lines = (level: string) =>
@@ -281,20 +288,23 @@ strategyCompliance("gossip", {
   },
   secrets: ["hunter2"],
   badOptions: {
-    "a name for an address": () => gossip({ multicastAddr: "localhost" }),
-    "five numbers for an address": () => gossip.from({ multicast_addr: [1, 2, 3, 4, 5] }),
-    "an address that is not multicast": () => gossip({ multicastAddr: "10.0.0.1" }),
-    "a group to broadcast to": () => gossip({ multicastAddr: "233.252.1.32", broadcastOnly: true }),
-    "an IPv6 address to broadcast to": () => gossip({ multicastAddr: "ff02::1", broadcastOnly: true }),
-    "an IPv6 interface for an IPv4 group": () => gossip({ multicastIf: "::1" }),
-    "an IPv4 address for an IPv6 group": () => gossip({ multicastAddr: "ff02::4:5", ifAddr: "10.0.0.1" }),
-    "port 0": () => gossip({ port: 0 }),
-    "a TTL of 256": () => gossip({ multicastTtl: 256 }),
-    "an expiry shorter than two intervals": () => gossip({ expiry: 9999 }),
-    "an expiry that is no time": () => gossip.from({ expiry: "soon" }),
-    "a secret that is empty": () => gossip({ secret: "" }),
-    "a secret that is no text": () => gossip.from({ secret: { value: "hunter2" } }),
-    "an unknown option": () => gossip.from({ multicast_address: "233.252.1.32" }),
+    "a name for an address": () => gossip({ ...OPEN, multicastAddr: "localhost" }),
+    "five numbers for an address": () => gossip.from({ ...OPEN, multicast_addr: [1, 2, 3, 4, 5] }),
+    "an address that is not multicast": () => gossip({ ...OPEN, multicastAddr: "10.0.0.1" }),
+    "a group to broadcast to": () => gossip({ ...OPEN, multicastAddr: "233.252.1.32", broadcastOnly: true }),
+    "an IPv6 address to broadcast to": () =>
+      gossip({ ...OPEN, multicastAddr: "ff02::1", broadcastOnly: true }),
+    "an IPv6 interface for an IPv4 group": () => gossip({ ...OPEN, multicastIf: "::1" }),
+    "an IPv4 address for an IPv6 group": () =>
+      gossip({ ...OPEN, multicastAddr: "ff02::4:5", ifAddr: "10.0.0.1" }),
+    "neither a secret nor allowed nodes": () => gossip({}),
+    "port 0": () => gossip({ ...OPEN, port: 0 }),
+    "a TTL of 256": () => gossip({ ...OPEN, multicastTtl: 256 }),
+    "an expiry shorter than two intervals": () => gossip({ ...OPEN, expiry: 9999 }),
+    "an expiry that is no time": () => gossip.from({ ...OPEN, expiry: "soon" }),
+    "a secret that is empty": () => gossip({ ...OPEN, secret: "" }),
+    "a secret that is no text": () => gossip.from({ ...OPEN, secret: { value: "hunter2" } }),
+    "an unknown option": () => gossip.from({ ...OPEN, multicast_address: "233.252.1.32" }),
   },
 });
 
@@ -308,5 +318,5 @@ it("accepts libcluster's options", () => {
     secret: "somepassword",
   };
   expect(gossip.from(config)).toMatchObject({ start: expect.any(Function) });
-  expect(gossip.from({ broadcast_only: true, multicast_addr: "255.255.255.255" })).toBeDefined();
+  expect(gossip.from({ ...OPEN, broadcast_only: true, multicast_addr: "255.255.255.255" })).toBeDefined();
 });

@@ -1,0 +1,34 @@
+// Recognises text that was meant to be replaced, or to say where a secret is. Anyone who can read the
+// configuration knows such a "secret". A random one looks like none of these.
+
+/** What a shell, Kubernetes, Helm, Jinja, EEx or Elixir should have replaced. */
+const PLACEHOLDERS = [
+  [
+    "variable",
+    /(?:^|[\s:@/=_.-])\$[A-Z_][A-Z0-9_]+(?:$|[\s:@/.-])|(?:^|[\s:@/])%[A-Z][A-Z0-9_]{2,}%(?:$|[\s:@/])/,
+  ],
+  ["command", /\$\([\w./][^()]*\)|^`[^`]+`$/],
+  ["template", /\{\{[^{},]+\}\}|\{%[^{}]+%\}|<%[^<>]+%>|#\{[^{}]+\}|\bSystem\.(?:get|fetch)_env\b/],
+] as const;
+
+const STAND_INS = [
+  [
+    "dummy",
+    /^(?:Bearer |Basic )?(?:\$[a-z_]+|\$\{[^{}]+\}|<[\w -]+>|__\w+__|@\w+@|x{4,}|\*{3,}|\.{3}|(?:change|replace)[ _-]?(?:me|this)[\w -]*|todo|your[ _-][\w -]+)$/i,
+  ],
+  ["reference", /^(?:ENC\[|\$ANSIBLE_VAULT|op:\/\/|ref\+\w+:\/\/|vault:|arn:aws:|<path:)/],
+  ["path", /^(?:\/(?:run|etc|var|mnt|opt|home|root|srv|secrets?|vault)\/|~\/|\.\.?\/|file:)/],
+  ["file", /^[\w./-]*(?:\.(?:cookie|secret|token|key|txt)|\/COOKIE)$/],
+] as const;
+
+export type Guessable = (typeof PLACEHOLDERS | typeof STAND_INS)[number][0];
+
+/** The kind of placeholder in any value, if it has one. */
+export function placeholderIn(text: string): Guessable | undefined {
+  return PLACEHOLDERS.find(([, sign]) => sign.test(text))?.[0];
+}
+
+/** What a secret looks like, if it can be guessed. */
+export function guessableAs(secret: string): Guessable | undefined {
+  return placeholderIn(secret) ?? STAND_INS.find(([, sign]) => sign.test(secret))?.[0];
+}
