@@ -17,6 +17,17 @@ afterAll(async () => {
   await live?.close();
 });
 
+/** The status lists only the routes to names. Without this function's route, its steady calls would be denied. */
+function usualRoutes() {
+  const invoices = {
+    from: "shop",
+    to: "billing",
+    function: "Billing.Invoices.create/2",
+    nodes: ["billing*"],
+  };
+  return [...live.clusters.bridge.status().routes.filter(({ name }) => name !== "archive"), invoices];
+}
+
 /** Opens the console, and collects what the browser complains about. */
 async function open(options: BrowserContextOptions): Promise<{ page: Page; complaints: string[] }> {
   const page = await (await browser.newContext({ reducedMotion: "reduce", ...options })).newPage();
@@ -99,7 +110,7 @@ it("names the server whose caller stopped waiting, and its node", async () => {
   const { page, complaints } = await open({ viewport: PHONE });
   const server = clusters.node("billing1").serve("archive", { call: () => new Promise(() => undefined) });
   const route = { from: "shop", to: "billing", name: "archive", nodes: ["billing1@billing"] };
-  await clusters.bridge.reload({ routes: [...clusters.bridge.status().routes, route] });
+  await clusters.bridge.reload({ routes: [...usualRoutes(), route] });
 
   const archive = { name: "archive", node: clusters.bridgeNode };
   await expect(clusters.node("shop1").call(archive, 1, { timeoutMs: 500 })).rejects.toThrow();
@@ -109,7 +120,7 @@ it("names the server whose caller stopped waiting, and its node", async () => {
   await card.waitFor();
   expect(await card.textContent()).toMatch(/on billing1@billing.*the caller stopped waiting after/);
   expect(complaints).toEqual([]);
-  await clusters.bridge.reload({ routes: clusters.bridge.status().routes.slice(0, -1) });
+  await clusters.bridge.reload({ routes: usualRoutes() });
   server.exit(atom("normal"));
   await page.context().close();
 });
@@ -156,6 +167,30 @@ it("asks once a minute in a hidden tab, whose title says when the bridge does no
   await expect.poll(() => page.title()).toBe("No answer · Isthmus");
   expect(requests).toBe(1);
   await page.close();
+});
+
+it("says at any place of a phone's page that a proxy answers in the bridge's place, and hides the old figures", async () => {
+  const { page } = await open({ viewport: PHONE });
+  await page.locator("tr.route", { hasText: "orders" }).click();
+  const figure = page.locator("tr.function [data-label='calls/s']").first();
+  await expect.poll(() => figure.textContent()).toMatch(/\d/);
+  expect(
+    await page.evaluate(`getComputedStyle(document.querySelector("tr.function td"), "::after").content`),
+  ).toBe('"calls/s"');
+
+  await page.evaluate("scrollTo(0, document.body.scrollHeight)");
+  await page.route("**/console.json", (route) =>
+    route.fulfill({ status: 503, json: { error: "no upstream" } }),
+  );
+  await expect.poll(() => page.title()).toBe("No answer · Isthmus");
+  expect(await page.locator("#stale").textContent()).toMatch(/Its last answer came at \d\d:\d\d:\d\d\.$/);
+  expect((await page.locator("#stale").boundingBox())!.y).toBeGreaterThanOrEqual(0);
+  expect(await figure.textContent()).toBe("–");
+  if (process.env["ISTHMUS_SCREENSHOT"]) await page.screenshot({ path: ".test-cache/screens/no answer.png" });
+
+  await page.unrouteAll();
+  await expect.poll(() => figure.textContent()).toMatch(/\d/);
+  await page.context().close();
 });
 
 it("says that it is out of date if a bridge of 0.9.0 answers, as after a rollback", async () => {
@@ -208,7 +243,7 @@ it("shows the outage of one function in a thousand, and finds it", async () => {
   const { clusters } = live;
   const route = { from: "shop", to: "billing", nodes: ["billing*"], position: 9 };
   const functions = Array.from({ length: 1000 }, (_, at) => ({ ...route, function: `Billing.Api.f${at}/0` }));
-  await clusters.bridge.reload({ routes: [...clusters.bridge.status().routes, ...functions] });
+  await clusters.bridge.reload({ routes: [...usualRoutes(), ...functions] });
   const { page, complaints } = await open({ viewport: LAPTOP });
 
   const { erpc } = clusters.node("shop1").processes;
@@ -216,7 +251,7 @@ it("shows the outage of one function in a thousand, and finds it", async () => {
     await expect(erpc.call(clusters.bridgeNode, "Elixir.Billing.Api", "f777", [])).rejects.toThrow();
   await expect
     .poll(() => firstScreen(page))
-    .toMatch(/Outage.*Billing.Api.f777.0.*raised an error.*1000 functions/s);
+    .toMatch(/Outage.*Billing.Api.f777.0.*does not have that function.*1000 functions/s);
   expect(await page.locator("#map .bad").count()).toBe(1);
 
   await page.getByRole("button", { name: "1000 functions" }).press("Enter");

@@ -6,14 +6,15 @@ import { h } from "./dom.js";
 import { foldedNodes, lossesText, nodeRows } from "./nodes.js";
 import {
   broadcastNotes,
+  clockTime,
   counted,
   duration,
   mirrorFailures,
+  period,
   poolNote,
   readable,
   sharedGroups,
   size,
-  timeSpan,
 } from "./words.js";
 
 /** Longer lists are truncated. */
@@ -76,7 +77,7 @@ function nodeTable(rows) {
 function nodeRow({ node, presence, state, note, facts }) {
   const { connectedSeconds: seconds, roundTripMs, waitingBytes } = facts ?? {};
   const cells = [
-    seconds === undefined ? "no" : timeSpan(seconds),
+    seconds === undefined ? "no" : period(seconds),
     duration(roundTripMs),
     size(presence === "connected" ? waitingBytes : undefined),
     (facts && lossesText(facts)) ?? "never",
@@ -118,7 +119,7 @@ function slowCall({ traceId, time, parts }, longestMs) {
     const result = h("p", "", outcome === "ok" ? "" : h("small", "bad", `${outcome} `), duration(ms));
     return h("div", outcome === "ok" ? "part" : "part bad", what, h("div", "bar", bar), result);
   });
-  const about = `${new Date(time).toLocaleTimeString()} · from ${parts[0]?.fromNode} · trace ${traceId}`;
+  const about = `${clockTime(time)} · from ${parts[0]?.fromNode} · trace ${traceId}`;
   return h("li", { "data-key": traceId }, h("article", "panel", ...rows, h("p", "quiet", about)));
 }
 

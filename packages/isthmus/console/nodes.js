@@ -20,6 +20,9 @@ const SLOW_TRIP_MS = 2000;
 /** Kubernetes waits for up to five minutes before it restarts a pod, and DNS does not list it meanwhile. */
 const CRASH_LOOP = { losses: 3, seconds: 900 };
 
+/** How long a node may take to come back, or its source to drop it. DNS caches records for about half of that. */
+const DEPLOYING_SECONDS = 60;
+
 /** @type {Record<LossReason, string>} */
 const REASONS = {
   closed: "closed",
@@ -52,6 +55,30 @@ export function departedNodes(cluster) {
 }
 
 /**
+ * The nodes that discovery lists although they are not connected, as is normal for a minute in a deployment.
+ * @param {ClusterStatus} cluster
+ * @returns {Map<string, "starting" | "stopped">}
+ */
+export function changingNodes(cluster) {
+  /** @type {ReturnType<typeof changingNodes>} */
+  const changing = new Map();
+  if (ownNodes(cluster).length === 0) return changing;
+
+  for (const { nodes, strategy = "epmd", joining = [] } of cluster.topologies)
+    for (const { node } of nodes.filter((one) => one.state !== "connected" && !refusesBridge(one))) {
+      const facts = cluster.connections?.find((one) => one.node === node);
+      const [loss] = facts?.losses ?? [];
+      const hasJustClosed = facts && loss && hasClosed(facts) && loss.secondsAgo < DEPLOYING_SECONDS;
+      // A node that only calls has no ready name, so it gets the time that discovery needs to drop it.
+      const isOrderly =
+        loss?.lastState === "stopping" || (loss?.lastState === "calling" && strategy !== "epmd");
+      if (hasJustClosed && isOrderly) changing.set(node, "stopped");
+      else if (joining.includes(node)) changing.set(node, "starting");
+    }
+  return changing;
+}
+
+/**
  * A node that exits with unread data resets its connection, so that counts too.
  * @param {ConnectionFacts} facts
  */
@@ -79,6 +106,7 @@ export function refusesBridge({ error = "", systemError = "ECONNRESET" }) {
 export function nodesOf(cluster) {
   const { connected, topologies, connections = [] } = cluster;
   const departed = departedNodes(cluster);
+  const changing = changingNodes(cluster);
   const factsOf = new Map(connections.map((facts) => [facts.node, facts]));
   /** @type {Map<string, NodeRow>} */
   const rows = new Map();
@@ -87,8 +115,8 @@ export function nodesOf(cluster) {
       rows.set(node, {
         node,
         presence: "missing",
-        state: "away",
-        note: error ?? state,
+        state: changing.has(node) ? "idle" : "away",
+        note: changing.get(node) ?? error ?? state,
         facts: factsOf.get(node),
       });
 
@@ -99,7 +127,7 @@ export function nodesOf(cluster) {
     const note = silent ? "silent" : state === "up" ? "" : state;
     rows.set(node, { node, presence: "connected", state, note, facts });
   }
-  const order = ["away", "slow", "up", "hidden"];
+  const order = ["away", "slow", "up", "hidden", "idle"];
   return [...rows.values()].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
 }
 

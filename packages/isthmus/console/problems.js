@@ -3,7 +3,7 @@
 /** @import { Overview, Problem } from "./overview.js" */
 import { h } from "./dom.js";
 import { describeEvidence, thisBridge } from "./evidence.js";
-import { counted, headingOf, periodOf } from "./words.js";
+import { clockTime, counted, headingOf, periodOf } from "./words.js";
 
 /** Every outage is shown. Other problems fill the list up to this length, and the rest opens on a click. */
 const MAX_OPEN = 4;
@@ -66,7 +66,7 @@ function card(problem, copied) {
   const explanation =
     code === "reload_refused"
       ? h("pre", "", details.join("\n"))
-      : h("p", "", cause, " ", h("span", "fix", fix.join(" ")));
+      : h("p", "", ...prose(cause), " ", h("span", "fix", ...prose(fix.join(" "))));
   const copy = h("button", { type: "button", class: "copy" }, entry === copied ? "Copied" : "Copy");
   return h(
     "article",
@@ -75,7 +75,7 @@ function card(problem, copied) {
     h(
       "div",
       "",
-      h("h3", "", h("span", "kind", headingOf(problem)), " ", title),
+      h("h3", "", h("span", "kind", headingOf(problem)), " ", withClockTimes(title)),
       where && h("span", "quiet", ` ${where}`),
       affected.length > 0 && h("ul", "affected", ...affected.map((text) => h("li", "", text))),
       details.length > 0 && explanation,
@@ -89,5 +89,17 @@ function card(problem, copied) {
         ),
     ),
     h("p", "quiet when", ...[periodOf(problem), when].map((text) => text && h("span", "", `${text} `))),
+  );
+}
+
+/** The bridge's sentences are also for the terminal, and have commands in backticks. */
+function prose(text = "") {
+  return text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : h("code", "", part)));
+}
+
+/** @param {string} text */
+function withClockTimes(text) {
+  return text.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (iso) =>
+    Number.isNaN(Date.parse(iso)) ? iso : clockTime(iso),
   );
 }

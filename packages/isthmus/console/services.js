@@ -3,7 +3,8 @@
 /** @import { Figures, Route, RouteNode } from "./routes.js" */
 /** @import { Child } from "./dom.js" */
 import { h, shape } from "./dom.js";
-import { counted, duration, percent, readable, short, size } from "./words.js";
+import { search } from "./search.js";
+import { counted, duration, percent, short, size } from "./words.js";
 
 /**
  * @param {readonly Route[]} routes
@@ -11,16 +12,9 @@ import { counted, duration, percent, readable, short, size } from "./words.js";
  * @param {string} filter
  */
 export function serviceRows(routes, opened, filter) {
-  // The log spells a function as Erlang does.
-  const words = readable(filter.trim()).toLowerCase().split(/\s+/).filter(Boolean);
-  return routes.flatMap((route) => {
-    const found = route.functions.filter(({ name }) =>
-      words.every((word) => `${route.from} ${route.to} ${name}`.toLowerCase().includes(word)),
-    );
-    if (found.length === 0) return [];
-
+  return search(routes, filter).flatMap(({ route, found }) => {
     const isList = route.functions.length > 1;
-    const isOpen = opened.get(route.key) ?? (isList && words.length > 0);
+    const isOpen = opened.get(route.key) ?? (isList && filter.trim() !== "");
     if (!isOpen) return [routeRow(route, false)];
     return [
       routeRow(route, true),
@@ -83,14 +77,14 @@ function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
     h(
       "th",
       { scope: "row" },
-      h("span", `light ${state === "up" ? "up" : "slow"}`, name),
+      h("span", `light ${state === "up" ? "up" : state === "deploying" ? "idle" : "slow"}`, name),
       " ",
       h("small", "", `${inFlight} in flight`),
     ),
     cell("calls/s", short(figures.calls)),
     successCell({ figures, isDown: false, isFailing: state === "failing" || state === "ejected" }),
     h("td", { colspan: 2, class: "mean" }, mean === undefined ? "–" : `mean ${duration(mean)}`),
-    h("td", state === "up" ? "quiet" : "slow", state),
+    h("td", state === "up" || state === "deploying" ? "quiet" : "slow", state),
   );
 }
 
@@ -125,8 +119,9 @@ function health({ nodes, isDown }) {
     return h("span", `light ${isDown ? "bad" : "idle"}`, "none up");
   if (up === 0)
     return h("span", "light slow", `${nodes.filter(({ isWorking }) => isWorking).length} working`);
+  const isExpected = nodes.every(({ state }) => state === "up" || state === "deploying");
   return up < nodes.length
-    ? h("span", "light slow", `${up} of ${nodes.length}`)
+    ? h("span", `light ${isExpected ? "idle" : "slow"}`, `${up} of ${nodes.length}`)
     : h("span", "light up", `${up} up`);
 }
 
@@ -143,4 +138,15 @@ function sparkline(values) {
     values.length > 1 && shape("polygon", { points: `0,24 ${points} 80,24` }),
     shape("polyline", { points }),
   );
+}
+
+/**
+ * A route as it is shown while the bridge does not answer. Its last figures would look like current ones.
+ * @param {Route} route
+ * @returns {Route}
+ */
+export function withoutFigures(route) {
+  const figures = { calls: undefined, failures: undefined, success: undefined };
+  const functions = route.functions.map((one) => ({ ...one, figures }));
+  return { ...route, id: undefined, figures, functions, nodes: [], history: [] };
 }

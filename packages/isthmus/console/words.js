@@ -127,14 +127,19 @@ export function headingOf({ section, label }) {
  * are.
  * @param {string} name
  */
-export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+\/\d+)$/, "$1.$2");
+export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(.+\/\d+)$/, "$1.$2");
+
+/** The module at the start of a function, whose own name may have dots and colons if it is in quotes. */
+const MODULE = /^(?:'[^']+'|[A-Z]\w*(?:\.[A-Z]\w*)*|:?[a-z]\w*)(?=[.:].+\/(?:\d+|\*)$)/;
 
 /**
  * The distinct modules of some functions or patterns. A registered name stands for itself.
  * @param {readonly string[]} names
  */
 export const modulesOf = (names) => [
-  ...new Set(names.map((name) => name.replace(/(?<=.)[.:][^.:]*(?:\/\d+|\*)$/, ""))),
+  ...new Set(
+    names.map((name) => MODULE.exec(name)?.[0] ?? name.replace(/(?<=.)[.:][^.:]*(?:\/\d+|\*)$/, "")),
+  ),
 ];
 
 /**
@@ -152,12 +157,15 @@ export const counted = (count, what) => `${count} ${what}${count === 1 ? "" : "s
 
 /** @param {number} count */
 export const times = (count) => (count === 1 ? "once" : `${count} times`);
-/** @param {number} seconds */
-export function ago(seconds) {
+/** Such as `20 s`, `3 min` or `5 h`. @param {number} seconds */
+export function period(seconds) {
   const minutes = Math.floor(seconds / 60);
-  if (minutes === 0) return seconds < 5 ? "just now" : `${seconds} s ago`;
-  return minutes < 120 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
+  if (minutes === 0) return `${seconds} s`;
+  return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`;
 }
+
+/** @param {number} seconds */
+export const ago = (seconds) => (seconds < 5 ? "just now" : `${period(seconds)} ago`);
 
 /**
  * Formats a time with its two largest units, such as `3d 4h`.
@@ -183,10 +191,10 @@ export const timesAgo = (count, secondsAgo) => `${times(count)}, ${ago(secondsAg
 
 /**
  * The local time of a moment, with its date unless that is today.
- * @param {string} iso
+ * @param {string | number} moment in ISO 8601, or in milliseconds since 1970
  */
-export function clockTime(iso) {
-  const date = new Date(iso);
+export function clockTime(moment) {
+  const date = new Date(moment);
   const time = date.toTimeString().slice(0, 8);
   return date.toDateString() === new Date().toDateString()
     ? time

@@ -14,6 +14,21 @@ import type { Clock, IsthmusError } from "@isthmus/wire";
  */
 export type LossReason = "closed" | "reset" | "timeout" | "stalled" | "replaced" | "error";
 
+/**
+ * What a node was doing when its connection was lost, if that is known:
+ * - `stopping`: it had given up its routes' `ready` names, as a node does that stops in good order.
+ * - `ready`: it still had one of them.
+ * - `calling`: no route leads to it.
+ */
+export type LastState = "stopping" | "ready" | "calling";
+
+interface Circumstances {
+  readonly isDiscovered: boolean;
+  readonly lastState?: LastState | undefined;
+  /** Tells a node that has restarted from one that has only reconnected. */
+  readonly creation?: number;
+}
+
 const REASONS: Readonly<Record<string, LossReason>> = {
   TICK_TIMEOUT: "timeout",
   PEER_STALLED: "stalled",
@@ -30,7 +45,7 @@ export interface LostNode {
   /** Whether discovery named the node when it was last lost. */
   readonly isDiscovered: boolean;
   /** Oldest first. */
-  readonly losses: { readonly at: number; readonly reason: LossReason; readonly isDiscovered: boolean }[];
+  readonly losses: (Circumstances & { readonly at: number; readonly reason: LossReason })[];
 }
 
 export class LostNodes {
@@ -51,7 +66,7 @@ export class LostNodes {
     this.#clock = clock;
   }
 
-  add(node: string, { code, cause }: IsthmusError, isDiscovered: boolean): void {
+  add(node: string, { code, cause }: IsthmusError, circumstances: Circumstances): void {
     // The bridge has stopped its own node.
     if (code === "NODE_CLOSED") return;
     const ofSocket = cause === undefined ? "closed" : "reset";
@@ -60,9 +75,9 @@ export class LostNodes {
 
     this.#forgetOld();
     const losses = this.#nodes.get(node)?.losses ?? [];
-    if (losses.push({ at: this.#clock.now(), reason, isDiscovered }) > MAX_LOSSES) losses.shift();
+    if (losses.push({ at: this.#clock.now(), reason, ...circumstances }) > MAX_LOSSES) losses.shift();
     this.#nodes.delete(node);
-    this.#nodes.set(node, { isDiscovered, losses });
+    this.#nodes.set(node, { isDiscovered: circumstances.isDiscovered, losses });
     if (this.#nodes.size > MAX_NODES) this.#makeRoom();
   }
 

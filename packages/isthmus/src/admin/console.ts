@@ -9,6 +9,7 @@ const SCRIPTS = [
   "nodes",
   "problems",
   "routes",
+  "search",
   "services",
   "words",
 ];

@@ -102,10 +102,11 @@ export class History {
     this.#delay.close();
   }
 
-  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "waiting" | "pastLostLogLines"> {
+  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "freeze" | "waiting" | "pastLostLogLines"> {
     return {
       sampledAt: this.#sampledAt,
       delayMs: this.#delay.delayMs,
+      freeze: this.#delay.freeze,
       waiting: this.#waiting,
       pastLostLogLines: this.#pastLostLogLines,
     };
@@ -133,6 +134,7 @@ export class History {
     const now = clock.now();
     const status = this.#options.status();
     const { bridge, readiness, lostLogLines } = status;
+    const previous = this.#sampledAt;
     this.#sampledAt = new Date(dateNow()).toISOString();
     if (lostLogLines !== this.#lostLogLines) this.#logLostAt = now;
     this.#lostLogLines = lostLogLines;
@@ -147,7 +149,7 @@ export class History {
 
     const recent = { ...this.#conditions(), traffic: undefined, problems: [], ended: [] };
     const problems = listProblems([reportOf({ ...status, problems: [], recent })]);
-    this.#track(problems, bridge, now);
+    this.#track(problems, bridge, now, previous);
 
     if (bridge !== undefined && this.#startingSince !== undefined) {
       const works = readiness.ready && servedRoutes(bridge).length === bridge.targets.length;
@@ -157,7 +159,13 @@ export class History {
     return status;
   }
 
-  #track(problems: readonly Problem[], bridge: BridgeStatus | undefined, now: number): void {
+  /** @param previous the time of the sample before, which the views have already shown for a new problem */
+  #track(
+    problems: readonly Problem[],
+    bridge: BridgeStatus | undefined,
+    now: number,
+    previous: string,
+  ): void {
     const before = this.#tracked;
     const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
     const ids = new Set(listed.map(({ id }) => shortId(id)));
@@ -173,7 +181,7 @@ export class History {
         const id = shortId(problem.id);
         const earlier = before.get(id);
         const known = earlier && isSerious(earlier.record) === isSerious(problem) ? earlier : undefined;
-        const record = recordOf(problem, id, known?.record.since ?? this.#sampledAt);
+        const record = recordOf(problem, id, known?.record.since ?? previous);
         const isFromStart =
           known?.isFromStart ?? (this.#startingSince !== undefined || starting.has(cluster));
         const routes = [...outages, ...degraded].map(keyOf);

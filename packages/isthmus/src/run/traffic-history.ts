@@ -23,7 +23,10 @@ export class TrafficHistory {
   /** Each function's counters at the last sample. Those that are still zero are left out. */
   #totals: ReadonlyMap<string, Counts>;
   /** The routes that had traffic in each period, oldest first. */
-  #periods: { readonly start: number; readonly routes: readonly Growth[] }[] = [];
+  #periods: { readonly start: number; readonly routes: readonly Growth[]; readonly withoutRoute: number }[] =
+    [];
+  /** The denied calls that belonged to no route, at the last sample. */
+  #withoutRoute: number;
   #sampledAt: number;
   /** When each busy route last had traffic. */
   readonly #busy = new Map<string, Exported & { readonly at: number; readonly since: string }>();
@@ -31,13 +34,16 @@ export class TrafficHistory {
   /** @param bridge one that is already running, whose earlier calls must not count as recent */
   constructor(now: number, bridge?: BridgeStatus) {
     this.#totals = totalsOf(bridge?.traffic ?? []);
+    this.#withoutRoute = bridge?.callsWithoutRoute ?? 0;
     this.#sampledAt = now;
   }
 
   /** @param time the same moment in ISO 8601 */
   sample(bridge: BridgeStatus, now: number, time: string): void {
     const routes = this.#growth(bridge);
-    this.#periods = [...this.#periods, { start: this.#sampledAt, routes }].filter(
+    const withoutRoute = this.#newWithoutRoute(bridge);
+    this.#withoutRoute += withoutRoute;
+    this.#periods = [...this.#periods, { start: this.#sampledAt, routes, withoutRoute }].filter(
       ({ start }, at, all) => now - start <= WINDOW_MS || at === all.length - 1,
     );
     this.#sampledAt = now;
@@ -83,11 +89,16 @@ export class TrafficHistory {
     // As in the routes' rows, casts count only if some were refused and nothing was called.
     const hasOnlyCasts = total("failures") > 0 && total("ended") === 0;
     const successes = total(hasOnlyCasts ? "casts" : "successes");
+    const denied = sum([
+      ...this.#periods.map(({ withoutRoute }) => withoutRoute),
+      this.#newWithoutRoute(bridge),
+    ]);
     return {
       seconds: Math.round((now - (this.#periods[0]?.start ?? this.#sampledAt)) / 1000),
-      calls: successes + Math.max(0, total("failures") - total("cancelled")),
+      calls: successes + denied + Math.max(0, total("failures") - total("cancelled")),
       successes,
       cancelled: total("cancelled"),
+      ...(bridge.causes.some(({ code }) => code === "unrouted") && { hasUncounted: true }),
       inFlight: sum(nodes.map(({ inFlight }) => inFlight)),
       onSilentNodes: sum(nodes.map(({ state, inFlight }) => (state === "silent" ? inFlight : 0))),
       messages: total("messages"),
@@ -98,6 +109,10 @@ export class TrafficHistory {
       active: Array.from(active, shortId),
       functions: outcomesOf(routes.flat()),
     };
+  }
+
+  #newWithoutRoute({ callsWithoutRoute = 0 }: BridgeStatus): number {
+    return callsWithoutRoute - this.#withoutRoute;
   }
 
   #lastMinute(latest: readonly Growth[]): Map<string, Growth[]> {

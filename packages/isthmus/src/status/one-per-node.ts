@@ -9,6 +9,7 @@ const KINDS_OF_NODES: readonly string[] = [
   "connection_bad",
   "node_silent",
   "node_missing",
+  "node_crashed",
   "node_failing",
   "broadcasts_left_out",
   "node_backlog",
