@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { acceptingRisks } from "../support/accepted-risks.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { command, start } from "../support/bridge-command.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
@@ -82,9 +83,11 @@ ${rest}`;
       const more = `  audit: { node: audit@127.0.0.1, cookie: x_biscuit, listen: { host: 127.0.0.1 }, epmd: { port: ${epmds[0]!.port} } }\n`;
       writeFileSync(
         file,
-        configuration(
-          `${more}${ROUTE}${policy()}watch_config: true\nlog: { level: debug }\n`,
-          "another_biscuit",
+        acceptingRisks(
+          configuration(
+            `${more}${ROUTE}${policy()}watch_config: true\nlog: { level: debug }\n`,
+            "another_biscuit",
+          ),
         ),
       );
       await said("configuration reloaded", 4);

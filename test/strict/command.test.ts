@@ -141,7 +141,7 @@ describe("isthmus check", () => {
     };
     const run = promisify(execFile)(
       process.execPath,
-      [command, "check", commands.write("file.yaml", text), ...args],
+      [command, "check", commands.writeAsGiven("file.yaml", text), ...args],
       { env },
     );
     const { stdout, stderr, code = 0 } = await run.catch((error) => error);
@@ -174,7 +174,10 @@ describe("isthmus check", () => {
       '  - { from: shop, to: billing, name: other, nodes: "billing*", structs: ["A.*", "!A.B"] }',
       "no negation",
     ],
-    ['  - { from: shop, to: billing, name: other, nodes: "billing*", structs: "*" }', "(all_structs)"],
+    [
+      '  - { from: shop, to: billing, name: other, nodes: "billing*", structs: "*" }',
+      "accept_warnings: all_structs",
+    ],
   ])("objects to %s", async (line, advice) => {
     const output = await check(readme + line, "--strict");
     expect(output).toContain(advice);

@@ -23,6 +23,9 @@ export function acceptingRisks(text: string): string {
   };
   const entries = [
     ...[...LISTS.map((key) => [key]), ...NAMED].flatMap((path) => itemsOf(document.getIn(path))),
+    ...itemsOf(document.get("clusters")).flatMap((one) =>
+      isMap(one) ? itemsOf(one.getIn(["discovery", "topologies"])) : [],
+    ),
     ...SECTIONS.map((key) => document.get(key)),
   ].filter((entry): entry is YAMLMap => isMap(entry));
 

@@ -70,8 +70,12 @@ export class BridgeCommands {
 
   /** Writes a file that only its owner may read. A configuration accepts every risk. */
   write(name: string, text: string): string {
+    return this.writeAsGiven(name, name.endsWith(".yaml") ? acceptingRisks(text) : text);
+  }
+
+  writeAsGiven(name: string, text: string): string {
     const file = join(this.folder, name);
-    writeFileSync(file, name.endsWith(".yaml") ? acceptingRisks(text) : text);
+    writeFileSync(file, text);
     chmodSync(file, 0o600);
     return file;
   }

@@ -11,6 +11,9 @@ const PLACEHOLDERS = [
   ["template", /\{\{[^{},]+\}\}|\{%[^{}]+%\}|<%[^<>]+%>|#\{[^{}]+\}|\bSystem\.(?:get|fetch)_env\b/],
 ] as const;
 
+/** What people write around a placeholder. Random punctuation may contain one by chance, but has more. */
+const AROUND_PLACEHOLDER = /^[\w\s"'()!.,:@/=-]*$/;
+
 const STAND_INS = [
   [
     "dummy",
@@ -30,5 +33,8 @@ export function placeholderIn(text: string): Guessable | undefined {
 
 /** What a secret looks like, if it can be guessed. */
 export function guessableAs(secret: string): Guessable | undefined {
-  return placeholderIn(secret) ?? STAND_INS.find(([, sign]) => sign.test(secret))?.[0];
+  const placeholder = PLACEHOLDERS.find(
+    ([, sign]) => sign.test(secret) && AROUND_PLACEHOLDER.test(secret.replace(new RegExp(sign, "g"), "")),
+  );
+  return (placeholder ?? STAND_INS.find(([, sign]) => sign.test(secret)))?.[0];
 }

@@ -97,7 +97,7 @@ config :libcluster, topologies: [
   expect(Object.values(topologies).map(({ config }) => config)).toEqual([
     { url: "ecto://shop:hush@db/shop", ssl: { rejectUnauthorized: false }, channel_name: "shop" },
     { hostname: "db", ssl: true },
-    { multicast_addr: "224.0.0.1" },
+    { multicast_addr: "224.0.0.1", allowed_nodes: "*" },
     expect.objectContaining({ headers: { authorization: "Bearer k" }, node_basename: "shop" }),
   ]);
 });

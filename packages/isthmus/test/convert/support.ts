@@ -48,7 +48,9 @@ export async function checkForm(yaml: string, variables: Readonly<Record<string,
     /(# A line is missing.*\n(?: *#.*\n)* {2}\S+:\n)/g,
     "$1    accept_warnings: open_gossip\n",
   );
-  return await parseFormConfig(completed, { file: "isthmus.yaml", env });
+  // Some tests have a secret that looks like Elixir's interpolation.
+  const accepting = completed.replace(/^( +)secret: .*#\{.*\n/gm, "$&$1accept_warnings: misread\n");
+  return await parseFormConfig(accepting, { file: "isthmus.yaml", env });
 }
 
 /** A `mix.lock` with this version of libcluster. */
