@@ -20,7 +20,7 @@ async function arriving({ attacker, target }: Arena, payloads: readonly string[]
   return Number(await target.eval("length(isthmus_probe:collected(sink))")) - 1;
 }
 
-eachArena(oldAndNew({ pubSub: { topics: ["orders:*"] } }), (arena) => {
+eachArena(oldAndNew({ pubSub: { topics: ["orders:*"], structs: ["Phoenix.Socket.*"] } }), (arena) => {
   it.each([
     `{system, ${FROM}, get_state}`,
     `{system, ${FROM}, {replace_state, fun application:stop/1}}`,
@@ -83,20 +83,27 @@ eachArena(
 );
 
 eachArena(oldAndNew({ names: ["Elixir.App.*"] }), (arena) => {
-  it("a worker that only a route's pattern exports relays no request either", async () => {
+  it("a worker that only a route's pattern exports gets no broadcast", async () => {
     const { attacker, target } = arena();
     await target.eval("isthmus_pubsub:start([sink])");
     await attacker.eval(`[{'Elixir.App.PubSub.Adapter', ${BRIDGE}} ! {forward_to_local, <<"t">>, One, m}
-      || One <- [{system, ${FROM}, get_state}, ${struct("Message", "event => pay")}, done]]`);
+      || One <- [{system, ${FROM}, get_state}, ${struct("Message", "event => pay")}, hello]]`);
+    await arena().refuses(() =>
+      attacker.eval(`{'Elixir.App.PubSub.Adapter', ${BRIDGE}} ! {forward_to_local, <<"t">>, hello, m}`),
+    );
+    await attacker.eval(`${SINK} ! done`);
     await expect.poll(() => target.eval("isthmus_probe:collected(sink)")).toBe("[done]");
   });
 });
 
-eachArena({ "with presence": { otp: 25, pubSub: { topics: [], presence: true } } }, (arena) => {
-  it("a tracker gets no request, and a tracked channel gets no input", async () => {
-    const { attacker, target } = arena();
-    await attacker.eval(`isthmus_pubsub:broadcast(<<"phx_presence:x">>, {system, ${FROM}, get_state}),
+eachArena(
+  { "with presence": { otp: 25, pubSub: { topics: [], presence: true, structs: ["Phoenix.*"] } } },
+  (arena) => {
+    it("a tracker gets no request, and a tracked channel gets no input", async () => {
+      const { attacker, target } = arena();
+      await attacker.eval(`isthmus_pubsub:broadcast(<<"phx_presence:x">>, {system, ${FROM}, get_state}),
       ${SINK} ! ${struct("Message", "event => pay")}, isthmus_pubsub:broadcast(<<"phx_presence:x">>, done)`);
-    await expect.poll(() => target.eval("isthmus_probe:collected(sink)")).toBe("[done]");
-  });
-});
+      await expect.poll(() => target.eval("isthmus_probe:collected(sink)")).toBe("[done]");
+    });
+  },
+);

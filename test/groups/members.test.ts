@@ -11,13 +11,13 @@ import {
   size,
   startScope,
 } from "../support/group-clusters.ts";
-import { withPlainMessages } from "../support/open-pids.ts";
+import { withOpenPids } from "../support/open-pids.ts";
 import { eachOtp } from "../support/peers.ts";
 
 const GROUPS = [{ from: "a", to: "b", groups: ["orders", "{room,*}", "<<*>>"] }] as const;
 
 eachOtp("groups that are exported to a cluster of OTP 25", ({ otp }) => {
-  const clusters = new Clusters(withPlainMessages);
+  const clusters = new Clusters(withOpenPids);
   let a: Beam;
   let b: Beam;
   let bridge: Bridge;

@@ -15,9 +15,7 @@ import { MAX_MISSING } from "../../src/policy/untrusted.ts";
 const elixir = (names: string): ReadonlySet<Atom | undefined> =>
   new Set(names.split(" ").map((name) => atom(`Elixir.${name}`)));
 /** The structs that need no listing. */
-const DATA_STRUCTS = elixir(
-  "Decimal MapSet Ecto.Schema.Metadata Ecto.Association.NotLoaded Phoenix.Socket.Broadcast",
-);
+const DATA_STRUCTS = elixir("Decimal MapSet Ecto.Association.NotLoaded Phoenix.Socket.Broadcast");
 /** These need none with the standard calendar. Elixir calls the module in their `calendar` field. */
 const CALENDAR_STRUCTS = elixir("Date Time NaiveDateTime DateTime");
 const ISO = atom("Elixir.Calendar.ISO");

@@ -224,7 +224,7 @@ describe("a request", () => {
 
   it.each([
     `[1, 1000, 1.5, 100000000000000000000, a, <<"b">>, <<1:3>>, "text", [a|b], pid, ref, port, #{a => {b}}]`,
-    ..."Decimal MapSet Ecto.Schema.Metadata Ecto.Association.NotLoaded Phoenix.Socket.Broadcast"
+    ..."Decimal MapSet Ecto.Association.NotLoaded Phoenix.Socket.Broadcast"
       .split(" ")
       .map((name) => struct(name)),
     ..."Date Time NaiveDateTime DateTime"
@@ -297,7 +297,9 @@ describe("an answer", () => {
   const taken = (outcome: unknown) => ({ takeAnswer: () => outcome });
 
   it("needs no grant while its call is open, and needs reply or info otherwise", () => {
-    expect(judge(`{ref, ${struct("User")}}`, [], taken({ body: { found: 0 } }))).toBeUndefined();
+    expect(
+      judge(`{ref, ${struct("User")}}`, [], taken({ body: { found: 0, out: written("a") } })),
+    ).toBeUndefined();
     expect(judge("a", [], { ...taken({}), isStreaming: () => true })?.what).toBe("operation");
     expect(judge("{ref, a}", [CASTS])).toEqual({ what: "operation", operation: REPLY });
     for (const operation of ["reply", "info"])
