@@ -1,6 +1,5 @@
-// Measures the cost of the boundary against the standard one, or with --untrusted that of an untrusted
-// caller against strict. With --checkout, it compares the standard boundary of another built checkout with
-// ours instead. With both, it compares the untrusted callers of the two checkouts.
+// Measures what an untrusted caller costs, compared with an ordinary one. With --checkout, it compares the
+// boundary of another built checkout with ours instead, for untrusted callers if you add --untrusted.
 //
 //   node bench/boundary.mjs [--untrusted] [--checkout DIR] [--only call,broadcasts] [--rounds 3] [--ms 1000]
 import { beam, bridge, cluster, compare, options, print, RECOMMENDED, ROWS } from "./measure.mjs";
@@ -31,32 +30,20 @@ const STRUCTS = ["Shop.Order", "Ecto.Schema.Metadata", "Ecto.Association.NotLoad
 await beam("sink", "b1", "cookie_b");
 const source = await beam("source", "a1", "cookie_a");
 const other = options.checkout?.[0];
-const untrusted = {
-  boundary: "strict",
-  keys: { untrusted: true, atoms: [...ATOMS, ...ORDER_ATOMS], structs: STRUCTS },
-};
+const untrusted = { untrusted: true, atoms: [...ATOMS, ...ORDER_ATOMS], structs: STRUCTS };
+const keys = options.untrusted ? untrusted : {};
 const subjects = await Promise.all(
-  options.untrusted
-    ? [
-        other === undefined
-          ? isthmus("strict", "first", { boundary: "strict" })
-          : isthmus(other, "first", { ...untrusted, checkout: other }),
-        isthmus("untrusted", "second", untrusted),
-      ]
-    : [
-        isthmus(other ?? "standard", "first", { checkout: other }),
-        other === undefined
-          ? isthmus("strict", "second", { boundary: "strict" })
-          : isthmus("this checkout", "second", {}),
-      ],
+  other === undefined
+    ? [isthmus("ordinary", "first", {}), isthmus("untrusted", "second", untrusted)]
+    : [isthmus(other, "first", keys, other), isthmus("this checkout", "second", keys)],
 );
 print(await compare(source, subjects, rows, true));
 
-async function isthmus(title, name, { boundary, checkout, keys }) {
+async function isthmus(title, name, keys, checkout) {
   const clusters = { a: { ...cluster("a", name), ...keys }, b: cluster("b", name) };
   const groups = [{ from: "a", to: "b", phoenix_pubsub: "Bench", topics: "orders:*" }];
   const orders = { from: "a", to: "b", function: "isthmus_bench:count/1", nodes: "b*", structs: STRUCTS };
   const routes = [...RECOMMENDED.routes, orders];
-  const { pid } = await bridge(name, { boundary, clusters, groups, ...RECOMMENDED, routes }, checkout);
+  const { pid } = await bridge(name, { clusters, groups, ...RECOMMENDED, routes }, checkout);
   return { title, way: clusters.a.node, pids: [pid] };
 }

@@ -4,7 +4,18 @@
 //   node bench/bridge.mjs [--checkout DIR [--checkout DIR]] [--only messages,call] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
 import { lookupPort, startEpmdServer } from "@isthmus/epmd-client";
-import { beam, bridge, cluster, compare, HOST, options, print, ROWS, start } from "./measure.mjs";
+import {
+  beam,
+  bridge,
+  cluster,
+  compare,
+  HOST,
+  options,
+  print,
+  RECOMMENDED,
+  ROWS,
+  start,
+} from "./measure.mjs";
 
 // The relays cannot carry a gen_server call, because it needs a monitor.
 const without = ["one Erlang relay", "two Erlang relays"];
@@ -30,7 +41,7 @@ print(await compare(source, await Promise.all(ways), rows));
 async function isthmus(title, name, checkout) {
   const clusters = { a: cluster("a", name), b: cluster("b", name) };
   const routes = [{ from: "a", to: "b", name: "bench", node: `b1@${HOST}` }];
-  const { pid } = await bridge(name, { clusters, routes }, checkout);
+  const { pid } = await bridge(name, { clusters, routes, policy: RECOMMENDED.policy }, checkout);
   return { title, way: clusters.a.node, pids: [pid] };
 }
 

@@ -1,4 +1,4 @@
-// Compares a function call through a strict bridge with the same function as JSON over HTTP, both direct and
+// Compares a function call through a bridge with the same function as JSON over HTTP, both direct and
 // through nginx. The CPU time of all processes counts. README.md says how to get the libraries.
 //
 //   ERL_LIBS=FOLDER UNDICI=FOLDER node bench/http.mjs [--only Elixir,Node.js] [--rounds 3] [--ms 1000]
@@ -34,7 +34,7 @@ const routes = ["small", "rows", "dated"].map((name) => ({
   function: `Shop.${name}/1`,
   nodes: "b*",
 }));
-const middle = await bridge("bridge", { boundary: "strict", clusters, routes });
+const middle = await bridge("bridge", { clusters, routes });
 const ways = [
   { target: server.first, pids: [] },
   { target: proxyPort, pids: [nginx.pid] },
@@ -64,14 +64,7 @@ for (const from of options.only?.split(",") ?? Object.keys(CALLERS)) {
 }
 print(
   table(
-    [
-      "CPU time of a call, µs",
-      "HTTP",
-      "HTTP through nginx",
-      "strict bridge",
-      "bridge / HTTP",
-      "bridge / nginx",
-    ],
+    ["CPU time of a call, µs", "HTTP", "HTTP through nginx", "bridge", "bridge / HTTP", "bridge / nginx"],
     rows,
   ),
 );

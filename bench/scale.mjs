@@ -16,16 +16,17 @@ async function scale() {
   );
   const sink = await beam("sink", "b1", "cookie_b", { args: ["10000"] });
   const source = await beam("source", "a1", "cookie_a");
-  const toBench = { from: "a", to: "b", name: "bench", node: `b1@${HOST}` };
+  const toBench = { from: "a", to: "b", name: "bench", node: `b1@${HOST}`, operations: "send" };
+  const openPids = { action: "allow", from: ["a", "b"], to: ["a", "b"], pid: true };
 
   const checkouts = options.checkout ?? [undefined];
 
   /** Starts a bridge between the clusters a and b, with additional configuration. */
-  async function between({ name, checkout }, { routes = [], clusters = {}, ...more } = {}) {
+  async function between({ name, checkout }, { routes = [], clusters = {}, policy = [], ...more } = {}) {
     const all = { a: cluster("a", name), b: cluster("b", name), ...clusters };
     const { pid, stop } = await bridge(
       name,
-      { clusters: all, routes: [toBench, ...routes], ...more },
+      { clusters: all, routes: [toBench, ...routes], policy: [...policy, openPids], ...more },
       checkout,
     );
     await source.ask(`up ${all.a.node} 0`);
@@ -55,6 +56,7 @@ async function scale() {
           from: "a",
           to: "b",
           names: name,
+          operations: "send",
           max_bytes: 1000,
         }));
         return { ...(await between(which, { routes, policy })), command: `names ${count}` };

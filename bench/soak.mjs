@@ -102,8 +102,9 @@ function configurationOf(nodes, clusters) {
     },
     tick_time: TICK_SECONDS,
   });
+  const operations = ["send", "monitor"];
   const routes = nodes.map(({ id, name, cluster: to }) => {
-    return { from: to === "a" ? "b" : "a", to, name: "checker", as: `checker_${id}`, node: name };
+    return { from: to === "a" ? "b" : "a", to, name: "checker", as: `checker_${id}`, node: name, operations };
   });
   const groups = [
     { from: "a", to: "b" },
@@ -112,7 +113,12 @@ function configurationOf(nodes, clusters) {
     { ...way, groups: "{checker,*}" },
     { ...way, groups: `checkers_${way.to}`, mode: "fan_out" },
   ]);
-  return { clusters: { a: cluster("a"), b: cluster("b") }, routes, groups };
+  return {
+    clusters: { a: cluster("a"), b: cluster("b") },
+    routes,
+    groups,
+    policy: [{ action: "allow", pid: true }],
+  };
 }
 
 async function watch(nodes, bridge, { duration, first, strike, sampleMs, faultMs }) {

@@ -5,7 +5,7 @@
 //   node bench/tracing.mjs [--checkout DIR] [--only call,callers] [--rounds 3] [--ms 1000]
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { beam, bridge, cluster, compare, HOST, options, print, ROWS } from "./measure.mjs";
+import { beam, bridge, cluster, compare, HOST, options, print, RECOMMENDED, ROWS } from "./measure.mjs";
 
 let spans = 0;
 const collector = createServer(async (request, response) => {
@@ -31,7 +31,10 @@ print(table);
 async function isthmus(title, name, tracing, checkout) {
   const clusters = { a: cluster("a", name), b: cluster("b", name) };
   const routes = [{ from: "a", to: "b", name: "bench", node: `b1@${HOST}` }];
-  const policy = [{ action: "allow", names: ["bench"], trace: true }];
+  const policy = [
+    { action: "allow", names: ["bench"], operations: "send", trace: true },
+    ...RECOMMENDED.policy,
+  ];
   const { pid } = await bridge(name, { clusters, routes, policy, tracing }, checkout);
   return { title, way: clusters.a.node, pids: [pid] };
 }

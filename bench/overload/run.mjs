@@ -204,7 +204,6 @@ function configurationOf(site) {
   };
 
   return {
-    boundary: "strict",
     clusters: { shop: clusterOf("shop", shop), billing: clusterOf("billing", billing) },
     routes: [
       routeTo(billing[0], { name: "orders" }),

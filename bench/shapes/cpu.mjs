@@ -46,7 +46,7 @@ const SHAPES = {
 const sink = await beam("sink", "b1", "cookie_b");
 const clusters = { a: { ...cluster("a", "bridge", []), untrusted: true }, b: cluster("b", "bridge") };
 const routes = [{ from: "a", to: "b", function: "erlang:is_binary/1", node: `b1@${HOST}` }];
-await bridge("bridge", { boundary: "strict", clusters, routes }, options.checkout?.[0]);
+await bridge("bridge", { clusters, routes }, options.checkout?.[0]);
 const resolver = epmdResolver(clusters.a.epmd);
 const caller = await startNode({
   name: `a1@${HOST}`,

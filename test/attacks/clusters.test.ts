@@ -3,7 +3,7 @@ import type { Bridge, BridgeOptions } from "@isthmus/bridge";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
-import { startRiskyBridge } from "../support/risky-bridges.ts";
+import { OPEN_PIDS, startAdapted, withPlainMessages } from "../support/open-pids.ts";
 import { Ends } from "../support/two-bridges.ts";
 import { BRIDGE, ORDERS, TOOLS, until } from "./arena.ts";
 
@@ -15,6 +15,8 @@ const route = (from: string, to: string, as = "orders") => ({
   as,
   nodes: [`${to}1@127.0.0.1`],
 });
+/** Opens pids in both directions between the clusters that a route joins. */
+const pidRule = ({ from, to }) => ({ ...OPEN_PIDS, from: [from, to], to: [from, to] });
 const WITHOUT_C_TO_B = [
   route("a", "b"),
   route("b", "a"),
@@ -53,8 +55,9 @@ describe.each<[string, BridgeOptions["pairs"]]>([
       };
     };
     await Promise.all([start("a", ["a1", "a2"]), start("b", ["b1"]), start("c", ["c1"])]);
-    const options: BridgeOptions = { clusters, routes: [...WITHOUT_C_TO_B, route("c", "b")], pairs: pairs! };
-    bridge = ends.add(await startRiskyBridge(options), (one) => one.close());
+    const routes = [...WITHOUT_C_TO_B, route("c", "b")];
+    const options: BridgeOptions = { clusters, routes, policy: routes.map(pidRule), pairs: pairs! };
+    bridge = ends.add(await startAdapted(options, withPlainMessages), (one) => one.close());
     const connected = () => bridge.status().clusters.every(({ connected }) => connected.length > 0);
     await until(connected, "the bridge is connected");
     for (const node of ["a1", "c1"]) {
@@ -94,7 +97,7 @@ describe.each<[string, BridgeOptions["pairs"]]>([
       );
     };
     expect(await pass()).toBe("3");
-    await bridge.reload({ routes: WITHOUT_C_TO_B });
+    await bridge.reload({ routes: WITHOUT_C_TO_B, policy: WITHOUT_C_TO_B.map(pidRule) });
     expect(await pass()).toBe("noproc");
   });
 

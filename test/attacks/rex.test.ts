@@ -18,23 +18,23 @@ eachArena(oldAndNew({ functions: ["isthmus_exported:*", "erlang:abs/1"] }), (are
 
   it.each([
     "isthmus_exported, echo, [{a, <<1:800000>>, [1.5]}]",
-    "isthmus_exported, raise, [throw, thrown]",
-    "isthmus_exported, raise, [throw, {'EXIT', thrown}]",
     "isthmus_exported, raise, [exit, left]",
-    "isthmus_exported, raise, [error, failed]",
     "isthmus_exported, killed, []",
-    "isthmus_exported, missing, [1]",
   ])("answers as rex does: %s", async (call) => {
     const ask = (node: string) =>
       `erlang:phash2(gen_server:call({rex, ${node}}, {call, ${call}, group_leader()}))`;
     expect(await attacker(ask(BRIDGE))).toBe(await target(ask("node()")));
   });
 
-  it("answers a BIF's error as rex does, but without error_info", async () => {
-    const ask = (node: string) => `gen_server:call({rex, ${node}}, {call, erlang, abs, [a], group_leader()})`;
-    const direct = await target(ask("node()"));
-    expect(direct).toContain("error_info");
-    expect(await attacker(ask(BRIDGE))).toBe(direct.replace(/\{error_info,#\{.*?\}\}/, ""));
+  it.each([
+    ["isthmus_exported, raise, [throw, thrown]", "nocatch"],
+    ["isthmus_exported, raise, [throw, {'EXIT', thrown}]", "nocatch"],
+    ["isthmus_exported, raise, [error, failed]", "failed"],
+    ["isthmus_exported, missing, [1]", "undef"],
+    ["erlang, abs, [a]", "badarg"],
+  ])("answers in the form of rex, but only with the kind of a failure: %s", async (call, kind) => {
+    const answer = await attacker(`gen_server:call({rex, ${BRIDGE}}, {call, ${call}, group_leader()})`);
+    expect(answer).toBe(`{badrpc,{'EXIT',{${kind},[]}}}`);
   });
 
   it.each([
