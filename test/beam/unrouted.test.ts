@@ -18,7 +18,7 @@ async function reported(...bridges: RunningBridge[]): Promise<string[]> {
 async function warningOf(shop: Beam, call: string): Promise<string> {
   const before = shop.output.length;
   await shop.eval(`catch unregister(isthmus_pool_warned), ${call}`);
-  await expect.poll(() => shop.output.slice(before)).toContain("lists the routes and their nodes");
+  await expect.poll(() => shop.output.slice(before)).toMatch(/plian.*lists the routes and their nodes.*\n/);
   return shop.output.slice(before);
 }
 

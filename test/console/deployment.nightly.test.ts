@@ -59,7 +59,8 @@ it("stays green through a rolling deployment, but not after a crash", { timeout:
   const route = page.locator("tr.route", { hasText: "Demo.Api.stock/0" });
   await route.click();
   await stop("stock", 1);
-  await expect.poll(() => route.locator("[data-label=nodes]").textContent(), SOON).toBe("1 of 2");
+  await page.locator("tr.node", { hasText: "deploying" }).waitFor({ timeout: 45_000 });
+  expect(await route.locator("[data-label=nodes]").textContent()).toBe("1 of 2");
   await save(page, "one node stopped");
   await sleep(5000);
   await start("stock", 1);
