@@ -99,7 +99,7 @@ export const CORE_LOG = {
   "message refused": {
     meaning:
       "A message from another node exceeds a limit or cannot be decoded. The message was dropped, and the connection stays up.",
-    advice: "Send smaller messages, or raise the limit named in the `reason` field.",
+    advice: "Follow the advice in the `reason` field.",
   },
   "message ignored": {
     meaning: "One of the node's built-in servers received a message that it does not handle.",

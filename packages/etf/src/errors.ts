@@ -53,19 +53,23 @@ export const ETF_ERRORS = {
   ETF_DEPTH_LIMIT: {
     meaning: "A term is nested deeper than `maxDepth`.",
     advice:
-      "Raise the limit if you expect such terms. When encoding, check that the term does not contain itself.",
+      "Flatten the term. If you call the codec yourself, you can raise the limit. When encoding, check that the term does not contain itself.",
   },
   ETF_ELEMENTS_LIMIT: {
     meaning: "A term has more than `maxElements` elements.",
-    advice: "Raise the limit if you expect such terms.",
+    advice: "Split the term. If you call the codec yourself, you can raise the limit.",
   },
   ETF_BIGNUM_LIMIT: {
     meaning: "An integer is larger than `maxBignumBytes`.",
-    advice: "Raise the limit if you expect such numbers.",
+    advice: "Send the number as a binary. If you call the codec yourself, you can raise the limit.",
   },
   ETF_INFLATED_LIMIT: {
     meaning: "A compressed term expands to more than `maxInflatedBytes`.",
-    advice: "Raise the limit if you expect such terms.",
+    advice: "Split the term. If you call the codec yourself, you can raise the limit.",
+  },
+  ETF_MEMORY_LIMIT: {
+    meaning: "A large term does not fit into what is left of the program's heap.",
+    advice: "Send less at once, or start Node.js with a higher `--max-old-space-size`.",
   },
   ETF_UNEXPECTED_TERM: {
     meaning: "The next term does not have the requested type.",

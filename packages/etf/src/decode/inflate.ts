@@ -36,7 +36,7 @@ export function inflateTerm(
   if (size > maxInflatedBytes) {
     throw errorAt(
       "ETF_INFLATED_LIMIT",
-      `A compressed term expands to ${size} bytes, but the limit is ${maxInflatedBytes}. Raise maxInflatedBytes if you expect such terms.`,
+      `A compressed term expands to ${size} bytes, but the limit is ${maxInflatedBytes}. Split it into smaller terms.`,
       at,
     );
   }

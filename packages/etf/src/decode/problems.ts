@@ -2,7 +2,7 @@ import { errorAt } from "../errors.ts";
 import type { TermLimits } from "../limits.ts";
 
 // The errors that the decoder and the copier throw for invalid input. `at` is the index of the offending
-// byte.
+// byte. The messages name no option, because the users of a client or a bridge cannot set those.
 
 export function malformed(message: string, at: number): Error {
   return errorAt("ETF_MALFORMED", message, at);
@@ -35,7 +35,7 @@ export function duplicateKey(at: number): Error {
 export function tooDeep(limits: Pick<TermLimits, "maxDepth">, at: number): Error {
   return errorAt(
     "ETF_DEPTH_LIMIT",
-    `A term is nested deeper than ${limits.maxDepth} levels. Raise maxDepth if you expect such terms.`,
+    `A term is nested deeper than ${limits.maxDepth} levels. Flatten it.`,
     at,
   );
 }
@@ -43,7 +43,7 @@ export function tooDeep(limits: Pick<TermLimits, "maxDepth">, at: number): Error
 export function tooMany(limits: Pick<TermLimits, "maxElements">, at: number): Error {
   return errorAt(
     "ETF_ELEMENTS_LIMIT",
-    `A term has more than ${limits.maxElements} elements. Raise maxElements if you expect such terms.`,
+    `A term has more than ${limits.maxElements} elements. Split it into smaller terms.`,
     at,
   );
 }
@@ -51,7 +51,7 @@ export function tooMany(limits: Pick<TermLimits, "maxElements">, at: number): Er
 export function bignumTooLarge(length: number, limits: TermLimits, at: number): Error {
   return errorAt(
     "ETF_BIGNUM_LIMIT",
-    `An integer has ${length} bytes, but the limit is ${limits.maxBignumBytes}. Raise maxBignumBytes if you expect such numbers.`,
+    `An integer has ${length} bytes, but the limit is ${limits.maxBignumBytes}. Send it as a binary.`,
     at,
   );
 }

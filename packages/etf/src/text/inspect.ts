@@ -20,6 +20,7 @@ import {
   quoted,
   type TermSyntax,
 } from "./names.ts";
+import { TextBuilder } from "./text-builder.ts";
 
 /** Options that control how a term is printed. */
 export interface InspectOptions {
@@ -76,27 +77,27 @@ export function inspectTerm(term: Term, options: InspectOptions = {}): string {
   const style = { syntax, comma: compact ? "," : ", ", bar: compact ? "|" : " | ", numeric, unicode };
   const limit = options.maxLength ?? Number.POSITIVE_INFINITY;
   const frames: Frame[] = [];
-  let out = "";
+  const out = new TextBuilder();
   let current: Term = term;
   for (;;) {
     current = asSent(current);
     const shown: Shown = options.replace?.(current) ?? show(current, style, limit - out.length);
     if (typeof shown === "string") {
-      out += shown;
+      out.add(shown);
     } else {
-      out += shown.open;
+      out.add(shown.open);
       frames.push(shown.frame);
     }
     let frame = frames[frames.length - 1];
     for (;;) {
-      if (out.length > limit) return `${out.slice(0, limit)}...`;
-      if (frame === undefined) return out;
+      if (out.length > limit) return `${out.toString().slice(0, limit)}...`;
+      if (frame === undefined) return out.toString();
       if (frame.next < frame.items.length) break;
-      out += frame.close;
+      out.add(frame.close);
       frames.pop();
       frame = frames[frames.length - 1];
     }
-    out += frame.before(frame.next);
+    out.add(frame.before(frame.next));
     if (frame.skip?.(frame.next) === true) frame.next++;
     current = frame.items[frame.next++] as Term;
   }
@@ -214,14 +215,21 @@ function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, remaining: 
       return syntax === "elixir" ? source : isAscii(text) ? `<<${source}>>` : `<<${source}/utf8>>`;
     }
   }
-  return `<<${Array.from(cut).join(syntax === "erlang" ? "," : ", ")}>>`;
+  return `<<${byteNumbers(cut, syntax)}>>`;
+}
+
+function byteNumbers(bytes: Uint8Array, syntax: TermSyntax): string {
+  const separator = syntax === "erlang" ? "," : ", ";
+  const out = new TextBuilder();
+  for (const byte of bytes) out.add(out.length === 0 ? `${byte}` : separator + byte);
+  return out.toString();
 }
 
 function bitStringSource(bits: BitString, syntax: TermSyntax, remaining: number): string {
-  const whole = Array.from(bits.bytes.subarray(0, Math.min(bits.bytes.length - 1, remaining)));
+  const whole = bits.bytes.subarray(0, Math.min(bits.bytes.length - 1, remaining));
   const last = (bits.bytes[bits.bytes.length - 1] as number) >>> (8 - bits.bits);
-  const separator = syntax === "erlang" ? "," : ", ";
-  return `<<${[...whole, `${last}${syntax === "erlang" ? ":" : "::"}${bits.bits}`].join(separator)}>>`;
+  const start = whole.length === 0 ? "" : `${byteNumbers(whole, syntax)}${syntax === "erlang" ? "," : ", "}`;
+  return `<<${start}${last}${syntax === "erlang" ? ":" : "::"}${bits.bits}>>`;
 }
 
 function mapSource(map: ReadonlyMap<Term, Term>, { syntax, comma }: Style): Shown {

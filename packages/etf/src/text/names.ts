@@ -1,4 +1,5 @@
 import type { Term } from "../term.ts";
+import { TextBuilder } from "./text-builder.ts";
 
 /** Which language a literal is written in. */
 export type TermSyntax = "erlang" | "elixir";
@@ -53,17 +54,25 @@ const ESCAPES: Readonly<Record<number, string>> = {
 
 /** Puts `text` in quotes, and escapes its special characters. */
 export function quoted(text: string, quote: string, syntax: TermSyntax): string {
-  let out = quote;
+  const out = new TextBuilder();
+  let start = 0;
   for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    const known = ESCAPES[code];
-    if (known !== undefined) out += known;
-    else if (text[i] === quote) out += `\\${quote}`;
-    else if (code < 32 || (code >= 127 && code < 160)) out += hexEscape(code, syntax);
-    else if (code === 35 && syntax === "elixir" && text[i + 1] === "{") out += "\\#";
-    else out += text[i];
+    const escaped = escapeAt(text, i, quote, syntax);
+    if (escaped === undefined) continue;
+    out.add(text.slice(start, i));
+    out.add(escaped);
+    start = i + 1;
   }
-  return out + quote;
+  return `${quote}${out}${text.slice(start)}${quote}`;
+}
+
+/** Returns undefined for a character that needs no escape. */
+function escapeAt(text: string, at: number, quote: string, syntax: TermSyntax): string | undefined {
+  const code = text.charCodeAt(at);
+  if (code < 32 || (code >= 127 && code < 160) || code === 92)
+    return ESCAPES[code] ?? hexEscape(code, syntax);
+  if (text[at] === quote) return `\\${quote}`;
+  return code === 35 && syntax === "elixir" && text[at + 1] === "{" ? "\\#" : undefined;
 }
 
 function hexEscape(code: number, syntax: TermSyntax): string {

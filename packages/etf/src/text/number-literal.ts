@@ -5,6 +5,8 @@ const FLOAT = /-?\d+(_\d+)*\.\d+(_\d+)*([eE][+-]?\d+)?/y;
 const RADIX = /-?(\d\d?)#[0-9a-zA-Z]+(_[0-9a-zA-Z]+)*/y;
 const PREFIXED = /-?0(x[0-9a-fA-F_]+|o[0-7_]+|b[01_]+)/y;
 const INTEGER = /-?\d+(_\d+)*/y;
+/** So many digits of any base fit into a `number`. */
+const SAFE_DIGITS = 8;
 
 /**
  * Reads a number, or returns undefined if none comes next. Hexadecimal is `16#ff` in Erlang and `0xff` in
@@ -32,13 +34,19 @@ export function takeNumber(scanner: TextScanner, elixir: boolean): number | bigi
 function inRadix(text: string, scanner: TextScanner): bigint {
   const [base, digits] = text.split("#") as [string, string];
   const radix = Number(base);
-  let value = 0n;
-  for (const digit of digits) {
-    const worth = Number.parseInt(digit, 36);
-    if (radix < 2 || radix > 36 || !(worth < radix)) throw scanner.error(`${text} is not a number`);
-    value = value * BigInt(radix) + BigInt(worth);
-  }
-  return value;
+  for (const digit of digits)
+    if (radix < 2 || radix > 36 || !(Number.parseInt(digit, 36) < radix))
+      throw scanner.error(`${text.slice(0, 60)} is not a number`);
+  return valueOfDigits(digits, radix);
+}
+
+/** Works on halves, because adding one digit at a time takes quadratic time. */
+function valueOfDigits(digits: string, radix: number): bigint {
+  if (digits.length <= SAFE_DIGITS) return BigInt(Number.parseInt(digits, radix));
+
+  const low = digits.length >>> 1;
+  const high = valueOfDigits(digits.slice(0, -low), radix);
+  return high * BigInt(radix) ** BigInt(low) + valueOfDigits(digits.slice(-low), radix);
 }
 
 function plain(value: bigint): number | bigint {

@@ -1,10 +1,11 @@
-import { allocate, bytesOfText } from "#platform";
+import { bytesOfText } from "#platform";
+import { HeapMeter, TERM_BYTES } from "../heap.ts";
 import type { Term } from "../term.ts";
 import { type Atom, atom } from "../terms/atom.ts";
 import { ImproperList, Tuple } from "../terms/containers.ts";
 import { ExportFun } from "../terms/funs.ts";
-import { BitString } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
+import { BitsBuilder } from "./bits-builder.ts";
 import type { TermSyntax } from "./names.ts";
 import { takeNumber } from "./number-literal.ts";
 import { TextScanner } from "./scanner.ts";
@@ -17,6 +18,8 @@ export interface ParseOptions {
 
 /** The nesting limit, which is plenty for literals that people write by hand. */
 const MAX_DEPTH = 500;
+/** A few characters such as `0:99999` stand for many bytes. */
+const MAX_BINARY_BYTES = 64 * 1024 * 1024;
 
 /**
  * Parses a literal term. It supports numbers (`16#ff`, `1_000`, `1.5e3`, `$a`), atoms, `"strings"`,
@@ -26,7 +29,8 @@ const MAX_DEPTH = 500;
  *
  * `"text"` is a list of code points in Erlang, and a binary in Elixir. Atoms stay in memory forever, so do
  * not parse unbounded input.
- * @throws IsthmusError `ETF_TEXT_INVALID` with the line and column, `ETF_ATOM_INVALID`, `ETF_DUPLICATE_KEY`
+ * @throws IsthmusError `ETF_TEXT_INVALID` with the line and column, `ETF_ATOM_INVALID`, `ETF_DUPLICATE_KEY`,
+ *   `ETF_MEMORY_LIMIT`
  */
 export function parseTerm(text: string, options: ParseOptions = {}): Term {
   const elixir = options.syntax === "elixir";
@@ -41,6 +45,7 @@ export function parseTerm(text: string, options: ParseOptions = {}): Term {
 /** Parses the syntax that Erlang and Elixir have in common. */
 abstract class TermParser {
   protected readonly scanner: TextScanner;
+  readonly #heap = new HeapMeter();
 
   constructor(scanner: TextScanner) {
     this.scanner = scanner;
@@ -48,7 +53,9 @@ abstract class TermParser {
 
   abstract term(depth: number): Term;
 
+  /** Must be called for each term. */
   protected deeper(depth: number): number {
+    this.#heap.spend(TERM_BYTES);
     if (depth >= MAX_DEPTH) throw this.scanner.error(`it is nested deeper than ${MAX_DEPTH} levels`);
     return depth + 1;
   }
@@ -89,37 +96,30 @@ abstract class TermParser {
   /** Reads the rest of `<<...>>`: strings, bytes, and numbers with a size in bits. */
   protected bits(colon: string): Term {
     const { scanner } = this;
-    let text = "";
-    const push = (value: bigint, size: number) => {
-      text += (((value % (1n << BigInt(size))) + (1n << BigInt(size))) % (1n << BigInt(size)))
-        .toString(2)
-        .padStart(size, "0");
-    };
+    const bits = new BitsBuilder();
     if (!scanner.takeNext(">>")) {
       do {
         scanner.skipSpaces();
         if (scanner.take('"')) {
-          for (const byte of this.#binaryText(scanner.quoted('"'))) push(BigInt(byte), 8);
+          bits.addBytes(this.#binaryText(scanner.quoted('"')));
         } else {
           const value = takeNumber(scanner, colon === "::");
           if (typeof value !== "bigint" && !Number.isInteger(value)) throw scanner.error("expected a byte");
           const size = scanner.take(colon) ? Number(scanner.match(/\d{1,5}/y) ?? "0") : 8;
           if (size === 0) throw scanner.error("expected a size");
-          push(BigInt(value as number | bigint), size);
+          bits.addInteger(BigInt(value as number | bigint), size);
+          if (bits.length > MAX_BINARY_BYTES)
+            throw scanner.error(`a binary has more than ${MAX_BINARY_BYTES} bytes`);
         }
       } while (scanner.takeNext(","));
       scanner.expect(">>");
     }
-    const bytes = allocate(Math.ceil(text.length / 8));
-    for (let i = 0; i < bytes.length; i++) {
-      bytes[i] = Number.parseInt(text.slice(i * 8, i * 8 + 8).padEnd(8, "0"), 2);
-    }
-    return text.length % 8 === 0 ? bytes : new BitString(bytes, text.length % 8);
+    return bits.finish();
   }
 
   #binaryText(text: string): Buffer {
     if (this.scanner.take("/utf8") || this instanceof ElixirParser) return bytesOfText(text, "utf8");
-    if ([...text].some((character) => (character.codePointAt(0) as number) > 255)) {
+    if (/[\u0100-\uffff]/.test(text)) {
       throw this.scanner.error('a character in a binary does not fit in one byte, so write <<"..."/utf8>>');
     }
     return bytesOfText(text, "latin1");

@@ -1,4 +1,5 @@
 import { etfError } from "../errors.ts";
+import { TextBuilder } from "./text-builder.ts";
 
 const SIMPLE_ESCAPES: Readonly<Record<string, number>> = {
   b: 8,
@@ -75,18 +76,17 @@ export class TextScanner {
     if (this.text.startsWith(quote + quote, this.at))
       throw this.error("triple-quoted strings are not supported, so write an ordinary string");
 
-    let out = "";
-    for (;;) {
+    const out = new TextBuilder();
+    for (let start = this.at; ; ) {
       const character = this.text[this.at];
       if (character === undefined) throw this.error("expected a closing quote");
-      if (this.take(quote)) return out;
-      if (character === "\\") {
-        this.at++;
-        out += this.escape();
-      } else {
-        out += character;
-        this.at++;
-      }
+      this.at++;
+      if (character !== quote && character !== "\\") continue;
+
+      out.add(this.text.slice(start, this.at - 1));
+      if (character === quote) return out.toString();
+      out.add(this.escape());
+      start = this.at;
     }
   }
 
