@@ -185,7 +185,7 @@ eachOtp(
       const [cluster, to, node] = ["a", "b", "a1@127.0.0.1"];
       said({ cluster, node, operation: "spawn", target: "application:set_env/3" });
       said({ cluster, node, operation: "call", target: "application_controller" });
-      said({ cluster, to, node, operation: "system", target: "orders", rule: "default:deny" });
+      said({ cluster, to, node, operation: "system", target: "orders", rule: "routes[0].operations" });
       said({ cluster, to, operation: "exit", target: "a process of b1@127.0.0.1", rule: "default:deny" });
       said({ cluster, to, operation: "spawn", target: expect.stringMatching(/^OTP's process \w+ of b1@/) });
       said({ cluster, to, operation: "group_leader", rule: "default:deny" });
