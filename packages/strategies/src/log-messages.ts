@@ -91,10 +91,6 @@ export const STRATEGIES_LOG = {
       "The address in `sender` sends far more packets than a node would. The extra packets are dropped.",
     advice: "Find out what runs at that address. It may be flooding the network on purpose.",
   },
-  "gossip without secret or allowed_nodes": {
-    meaning: "Anyone on the network can make this node dial any node name.",
-    advice: "Use `authenticated-gossip`, or set `secret` or `allowed_nodes`.",
-  },
   "heartbeat not sent": {
     meaning: "A heartbeat could not be sent, so other nodes may conclude that this node has stopped.",
     advice:

@@ -34,8 +34,8 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
 `);
   expect(text).toContain('#     nodes: ["billing1@*", "billing2@*"]');
   expect(text).toContain(`
-#   - { from: shop, to: billing, scope: Shop.Groups, groups: ["*"] }
-#   - { from: shop, to: billing, scope: workers, groups: ["*"] }`);
+#   - { from: shop, to: billing, scope: Shop.Groups, groups: [my_group] }
+#   - { from: shop, to: billing, scope: workers, groups: [my_group] }`);
   expect(text).toContain(`# groups:
 #   - { from: billing, to: shop, phoenix_pubsub: Billing.PubSub, topics: ["my_topic:*"] } # first add the child {Phoenix.PubSub, name: Billing.PubSub} to shop`);
 });

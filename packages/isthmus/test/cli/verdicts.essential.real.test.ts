@@ -245,6 +245,15 @@ describe("without its file, its discovery or its peer", () => {
   });
 });
 
+it("init says why its file would not start beyond one machine", LONG, async () => {
+  const node = await startBeam({ name: "far@10.0.0.9", cookie: "biscuit", epmdPort: epmd.port });
+  onTestFinished(() => node.stop());
+  const { text } = await run("init", NODES[0], node.node, "--host", "127.0.0.1");
+  expect(text).toMatch(
+    /^# Not ready to start: clusters\.far\.cookie is also the cookie of shop.*shared_cookie/m,
+  );
+});
+
 it(
   "init writes the flags by which it has reached the nodes into a file that passes the check",
   LONG,

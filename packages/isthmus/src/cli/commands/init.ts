@@ -1,6 +1,9 @@
 import { IsthmusError, isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { plainNodeName } from "@isthmus/wire/internal";
+import { parseConfig } from "../../config/config.ts";
+import type { ConfigProblem } from "../../config/problem.ts";
 import { isthmusError } from "../../errors.ts";
+import { printable } from "../../log.ts";
 import { COOKIE_VARIABLE, userCookie, withNode } from "../../running-node.ts";
 import { EXIT } from "../exit-status.ts";
 import { forAnyRelease } from "../init/release-id.ts";
@@ -47,8 +50,21 @@ export async function init(given: readonly string[], options: AccessOptions): Pr
       "CLUSTERS_MISSING",
       "All these nodes seem to belong to one cluster, but a bridge needs two clusters. Add a node of the other cluster, or name each node's cluster: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
     );
-  console.log(starterConfig([...clusters.values()], options));
+  const text = starterConfig([...clusters.values()], options);
+  console.log([...(await whyRefused(text)), text].join("\n"));
   return EXIT.OK;
+}
+
+/** Comments that say what keeps the file from starting, such as a cookie that both clusters have. */
+async function whyRefused(text: string): Promise<string[]> {
+  try {
+    await parseConfig(text, { file: "isthmus.yaml" });
+    return [];
+  } catch (error) {
+    if (!isIsthmusError(error) || error.code !== "CONFIG_INVALID") throw error;
+    const problems = error.context["problems"] as readonly ConfigProblem[];
+    return problems.map(({ key, message }) => printable(`# Not ready to start: ${key} ${message}`));
+  }
 }
 
 /** Says which of the nodes an error is about. A handshake's error, for example, speaks only of "the peer". */
