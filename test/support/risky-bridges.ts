@@ -3,7 +3,7 @@
 import { type Bridge, type BridgeOptions, startBridge } from "@isthmus/bridge";
 import { ALREADY_CHECKED } from "@isthmus/bridge/internal";
 import { startTestClusters, type TestClusters, type TestClustersOptions } from "@isthmus/bridge/testing";
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 
 type Options = Partial<Pick<BridgeOptions, "policy">> & { readonly clusters?: object | undefined };
 

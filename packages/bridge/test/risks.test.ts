@@ -1,6 +1,6 @@
 // A program gets the same checks as a file. packages/isthmus/test/config/risks.test.ts has each kind of risk.
 import { webSocket } from "@isthmus/trunk";
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type BridgeOptions, startBridge } from "../src/index.ts";
 

@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { performance } from "node:perf_hooks";
-import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS } from "@isthmus/core";
+import type { CallOptions } from "@isthmus/core";
+import { DEFAULT_CALL_TIMEOUT_MS } from "@isthmus/core/internal";
 import { IsthmusError } from "@isthmus/wire";
 import { checkSignal, type ObjectShape, requireShape } from "@isthmus/wire/internal";
 

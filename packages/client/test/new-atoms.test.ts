@@ -1,6 +1,6 @@
 // The promise: the application's data creates at most 10,000 atoms, and only what may reach a node counts.
 import { clientValues } from "@isthmus/etf/internal";
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startFake } from "./cluster.ts";
 

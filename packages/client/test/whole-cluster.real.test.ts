@@ -1,7 +1,7 @@
 // The promise: a subscriber that names one node gets the whole cluster's events, or a gap.
 import { fileURLToPath } from "node:url";
 import { epmdResolver } from "@isthmus/epmd-client";
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { atom, type Client, type ConnectOptions, type NodeResolver } from "../src/index.ts";

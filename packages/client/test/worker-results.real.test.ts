@@ -1,6 +1,6 @@
 // The promise: for any result of a worker, Elixir gets an equal value or the call fails.
 import { fileURLToPath } from "node:url";
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";

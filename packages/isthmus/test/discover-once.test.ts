@@ -1,4 +1,4 @@
-import { silentLogger } from "@isthmus/wire";
+import { silentLogger } from "@isthmus/wire/internal";
 import { expect, it } from "vitest";
 import { discoverOnce } from "../src/discover-once.ts";
 

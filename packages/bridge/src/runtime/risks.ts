@@ -1,5 +1,6 @@
 // Gives a program's options the same checks as a file, at the start and in each reload.
-import { type Clock, type Logger, pathText } from "@isthmus/wire";
+import type { Clock, Logger } from "@isthmus/wire";
+import { pathText } from "@isthmus/wire/internal";
 import { findWarnings, SLICE_MS } from "../advice/warnings.ts";
 import { entryPath } from "../plan/acceptance.ts";
 import type { BridgeOptions } from "../plan/options.ts";

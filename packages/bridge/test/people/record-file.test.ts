@@ -2,8 +2,8 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { trunkError } from "@isthmus/trunk";
-import { silentLogger } from "@isthmus/wire";
+import { trunkError } from "@isthmus/trunk/internal";
+import { silentLogger } from "@isthmus/wire/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { People } from "../../src/people/people.ts";

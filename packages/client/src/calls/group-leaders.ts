@@ -3,7 +3,8 @@
 // bridge does.
 
 import { performance } from "node:perf_hooks";
-import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
+import type { CallOptions, HiddenNode } from "@isthmus/core";
+import { DEFAULT_CALL_TIMEOUT_MS } from "@isthmus/core/internal";
 import { type Atom, atom, Pid } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { TIMED_OUT, within } from "@isthmus/wire/internal";

@@ -2,7 +2,8 @@
 // marked string, so that it survives the porting of the options and can then be explained.
 
 import { isUtf8 } from "node:buffer";
-import { Atom, atom, Float, inspectTerm, isCharlist, kindOf, type Term, Tuple } from "@isthmus/etf";
+import { Atom, atom, Float, inspectTerm, kindOf, type Term, Tuple } from "@isthmus/etf";
+import { isCharlist } from "@isthmus/etf/internal";
 
 export type Pair<Value> = readonly [key: string, value: Value];
 
