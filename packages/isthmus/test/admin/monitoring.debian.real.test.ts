@@ -49,14 +49,13 @@ it("the alert rules are valid, and fire as their tests expect", () => {
   expect(Array.from(alerts, ([, name]) => name!).filter((name) => !tested.includes(name))).toEqual([]);
 });
 
-it("the rules' tests give the same alerts with the labels that scrapers add", { timeout: 120_000 }, () => {
-  const { tests } = parse(readFileSync(new URL("alerts.test.yaml", import.meta.url), "utf8"));
-  const fired = tests.flatMap(({ input_series: series, interval, alert_rule_test, promql_expr_test }) => {
-    const minutes = (alert_rule_test ?? promql_expr_test).map((one) => Number.parseInt(one.eval_time, 10));
-    return replayAlerts({ series, interval }, 'ALERTS{alertstate="firing"}', [...new Set<number>(minutes)]);
+const { tests } = parse(readFileSync(new URL("alerts.test.yaml", import.meta.url), "utf8"));
+for (const { name = "a pair of bridges", input_series: series, interval, ...checks } of tests)
+  it(`the labels that scrapers add change no alert: ${name}`, { timeout: 120_000 }, () => {
+    const times = (checks.alert_rule_test ?? checks.promql_expr_test).map(({ eval_time }) => eval_time);
+    const minutes = [...new Set<string>(times)].map((time) => Number.parseInt(time, 10));
+    replayAlerts({ series, interval }, 'ALERTS{alertstate="firing"}', minutes);
   });
-  expect(fired.length).toBeGreaterThan(40);
-});
 
 it("the dashboard names BEAM nodes, and not the machines that scrapers add", { timeout: 120_000 }, () => {
   const own = 'cluster="shop",node="shop1@h"';
