@@ -65,7 +65,7 @@ routes:
   - { from: web, to: shop, function: "MyApp.Catalog.s*", node: shop1@127.0.0.1 }
   - { from: staff, to: shop, function: MyApp.Catalog.basket/0, node: shop1@127.0.0.1 }
 policy:
-  - { action: deny, from: web, rpc: MyApp.Catalog.search/2 }
+  - { action: deny, from: web, rpc: MyApp.Catalog.search }
 `,
   );
   const text = execFileSync(process.execPath, [command, "types", ebin, "--config", file], {
