@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { acceptingRisks } from "../../../../test/support/accepted-risks.ts";
 import { type Beam, startBeam } from "../../../../test/support/beam.ts";
 import { startConsul } from "../../../../test/support/consul.ts";
 import { type Epmd, freePort, startEpmd } from "../../../../test/support/epmd.ts";
@@ -42,7 +43,7 @@ afterAll(async () => {
 });
 
 function write(name: string, text: string): string {
-  writeFileSync(join(folder, name), text, { mode: 0o600 });
+  writeFileSync(join(folder, name), acceptingRisks(text), { mode: 0o600 });
   return join(folder, name);
 }
 const check = (text: string) => isthmus(["check", "--connect", write("checked.yaml", text)], env);
