@@ -86,7 +86,7 @@ it("a worker streams, and drains without failing a call", async () => {
   expect(sums).toEqual([5050]);
 });
 
-it("an untrusted worker's errors reach their caller, and a call that it is too busy for goes to another", async () => {
+it("an untrusted worker's error tells its caller its name, and a call that it is too busy for goes to another", async () => {
   await web.bridge();
   await using shop = await connect();
   await using other = await connect();
@@ -101,7 +101,7 @@ it("an untrusted worker's errors reach their caller, and a call that it is too b
   await shop.serve("MyApp.Worker", handlers, { concurrency: 1, maxQueued: 0 });
   const failure = `{:error, error} = Isthmus.Worker.try_call(MyApp.Worker, :fail, json: true, timeout: 60_000)
     Exception.message(error)`;
-  expect(await web.elixir(failure)).toContain("too far");
+  expect(await web.elixir(failure)).toBe("RangeError");
   const held = web.elixir(
     "GenServer.call(hd(:pg.get_members(:isthmus_workers, MyApp.Worker)), :hold, 120_000)",
   );

@@ -1,5 +1,5 @@
 // Lets a large term fail by itself, before it fills the heap and ends the program. Code that builds a term or
-// a value checks the heap every few megabytes, and before each large allocation. A small term is never checked.
+// a value checks the heap every few megabytes, and before each large allocation. Small terms are exempt.
 
 import { hasHeapFor } from "#platform";
 import { etfError } from "./errors.ts";

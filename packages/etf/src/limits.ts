@@ -22,8 +22,8 @@ export interface TermLimits {
  *
  * - `maxDepth` is 10,000. This package does not use recursion, but most code that walks a term does, and the
  *   JavaScript stack holds about ten thousand calls.
- * - `maxElements` is 2^24, so that the BEAM's largest tuple fits. An element may take a hundred bytes or more in
- *   memory. In Node.js, a term that would fill the heap fails earlier, with `ETF_MEMORY_LIMIT`.
+ * - `maxElements` is 2^24, so that the BEAM's largest tuple fits. An element may take a hundred bytes or
+ *   more. In Node.js, a term that would fill the heap fails earlier, with `ETF_MEMORY_LIMIT`.
  * - `maxBignumBytes` is 256 KiB, which allows about 600,000 decimal digits. Larger numbers take seconds to
  *   print.
  * - `maxInflatedBytes` is 64 MiB. zlib can compress by a factor of a thousand, so compressed terms need their

@@ -24,7 +24,7 @@ export class GroupLeaders {
     this.#node = node;
   }
 
-  /** Returns a node's group leader. The first call on each connection asks the node, and returns a promise. */
+  /** Returns a node's group leader, or a promise while the node is being asked on this connection. */
   of(node: Atom): Leader | Promise<Leader> {
     const connection = this.#node.connection(node);
     if (connection === undefined || connection.peerIsBridge) return undefined;

@@ -37,7 +37,10 @@ export class EventConnections {
     };
   }
 
-  /** Connects to a node that is in {@link EventConnections.use}. @throws the errors of `HiddenNode.connect` */
+  /**
+   * Connects to a node that is in {@link EventConnections.use}.
+   * @throws the errors of `HiddenNode.connect`
+   */
   async open(node: string): Promise<void> {
     const name = atom(node);
     if (this.#node.connection(name) === undefined && !this.#node.isConnecting(name)) this.#opened.add(node);

@@ -1,6 +1,6 @@
-// Finds out which other nodes of a cluster run a PubSub. A `pg` scope tells us only of its own node's members,
-// and only a local process may monitor a group. Polling would overlook a node that is gone again soon. So a
-// small process on the node reports to us, and is linked to us so that it ends with our subscriptions.
+// Finds out which other nodes of a cluster run a PubSub. A `pg` scope tells us only of its own node's
+// members, and only a local process may monitor a group. Polling would overlook a node that is gone again
+// soon. So a small process on the node reports to us. It is linked to us, and ends with our subscriptions.
 
 import { type HiddenNode, PHOENIX_PUBSUB_SCOPE } from "@isthmus/core";
 import { type Atom, atom } from "@isthmus/etf";

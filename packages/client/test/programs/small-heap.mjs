@@ -1,4 +1,4 @@
-// A program with a small heap. It makes calls whose answers are too large for that, and prints their outcomes.
+// A program with a small heap. It prints the outcomes of calls whose answers may be too large for that.
 import { connect } from "@isthmus/client";
 
 const shop = await connect("shop1@127.0.0.1", { cookie: "biscuit" });

@@ -1,4 +1,4 @@
-// The promise: what a real node returns satisfies the generated type, and returns equal inside a received list.
+// The promise: a real node's result satisfies the generated type, and returns equal inside a received list.
 // Each value that arrives is written out as a TypeScript expression, and the compiler judges it.
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

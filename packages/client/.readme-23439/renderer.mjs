@@ -1,0 +1,5 @@
+import { serve } from "@isthmus/client";
+
+serve({
+  render: async ({ args: [page, props] }) => `${page}: ${props.items} items`,
+});
