@@ -17,7 +17,10 @@ afterAll(async () => {
   await live?.close();
 });
 
-/** The status lists only the routes to names. Without this function's route, its steady calls would be denied. */
+/**
+ * The status lists only the routes to names. Without this function's route, its steady calls would be
+ * denied.
+ */
 function usualRoutes() {
   const invoices = {
     from: "shop",

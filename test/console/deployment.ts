@@ -1,5 +1,5 @@
-// Real Erlang nodes behind a pool of two bridges. The shop calls three services, each of which is found in another way.
-// The sources lag behind the nodes, as real ones do.
+// Real Erlang nodes behind a pool of two bridges. The shop calls three services, each of which is found in
+// another way. The sources lag behind the nodes, as real ones do.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

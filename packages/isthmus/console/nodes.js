@@ -20,7 +20,10 @@ const SLOW_TRIP_MS = 2000;
 /** Kubernetes waits for up to five minutes before it restarts a pod, and DNS does not list it meanwhile. */
 const CRASH_LOOP = { losses: 3, seconds: 900 };
 
-/** How long a node may take to come back, or its source to drop it. DNS caches records for about half of that. */
+/**
+ * How long a node may take to come back, or its source to drop it. DNS caches records for about half of
+ * that.
+ */
 const DEPLOYING_SECONDS = 60;
 
 /** @type {Record<LossReason, string>} */

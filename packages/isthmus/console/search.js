@@ -11,8 +11,8 @@ const plain = (text) =>
     .replaceAll(":", ".");
 
 /**
- * The functions of each route that a search finds. A pattern such as `Billing.Api.*` is found by the names that it
- * exports.
+ * The functions of each route that a search finds. A pattern such as `Billing.Api.*` is found by the
+ * names that it exports.
  * @param {readonly Route[]} routes
  * @param {string} filter
  */
