@@ -174,7 +174,6 @@ describe("the operation of a message", () => {
     for (const by of [...pairs, ...others]) {
       for (const term of [
         tuple(atom("$gen_call"), by, atom("whoami")),
-        tuple(atom("system"), by, atom("get_state")),
         tuple(atom("$gen_sync_event"), by, atom("whoami")),
         tuple(atom("io_request"), tuple(atom("rex"), atom("b1@h")), ref, tuple(atom("get_line"), "x")),
       ])
@@ -187,6 +186,7 @@ describe("the operation of a message", () => {
       for (const first of [pid, 1, Buffer.from("x")]) {
         for (const by of pairs) expect(operation(tuple(first, by, request)), inspectTerm(by)).toBe("spawn");
         expect(operation(tuple(first, 17, request))).toBe("info");
+        expect(operation(tuple(first, from, request))).toBe(first === pid ? "call" : "spawn");
       }
   });
 

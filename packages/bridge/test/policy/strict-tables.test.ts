@@ -104,7 +104,7 @@ describe("the form of a message", () => {
     ),
     ["'$gen_call'", PLAIN],
     ["{system, from, a}", request(SYSTEM)],
-    ["{system, a, b}", UNRECOGNIZED],
+    ["{system, a, b}", { operation: SYSTEM, isUnaddressed: true }],
     ["{system, from}", PLAIN],
     ...["{ref, ref}", "{a, ref}", "{pid, ref, a}", "pid"].map((from) => [
       `{'$gen_call', ${from}, a}`,

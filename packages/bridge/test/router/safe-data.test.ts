@@ -31,7 +31,7 @@ describe("an answer", () => {
     "after a large binary": (term) => [Buffer.alloc(100_000), term],
   };
 
-  it.each(["File.Stream", "IO.Stream", "File.Error"])(
+  it.each(["File.Stream", "IO.Stream", "GenEvent.Stream", "File.Error", "File.CopyError", "File.LinkError", "File.RenameError"])(
     "with a %s is denied wherever that is",
     async (name) => {
       let result: Term = 0;
@@ -44,6 +44,11 @@ describe("an answer", () => {
       expect(two.clusters.denied[0]!.reason).toMatch(/has run\. Return plain data instead/);
     },
   );
+
+  it.each(["IO.Stream", ".IO.Stream"])("with a struct that is only called %s is denied", async (name) => {
+    await using two = await start(() => 0);
+    expect(await failure(two.give(parseTerm(`#{'__struct__' => '${name}'}`)))).toBe(REFUSED);
+  });
 
   it("may mention such a struct without being one", async () => {
     await using two = await start(() => 0);
