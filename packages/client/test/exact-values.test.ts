@@ -83,6 +83,12 @@ describe("a new number or string is sent as it is written", () => {
   });
 });
 
+it("stringKeys makes no atom of a string that was added to a received list's map", () => {
+  const list = fromTerm(toTerm([{ status: atom("open") }]));
+  list[0].note = "typed by a user";
+  expect(sent(stringKeys(list))).toContain('"note" => "typed by a user"');
+});
+
 it("stringKeys leaves structs, keyword lists and the elements of a received list as they are", () => {
   const money = struct("Money", { cents: 1, currency: atom("eur") });
   for (const value of [money, received(money), keyword({ limit: 10 }), received([atom("admin"), float(1)])])

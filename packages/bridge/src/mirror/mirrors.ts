@@ -42,7 +42,9 @@ export class Mirrors {
     // Changing the trust restarts the mirrors, because their creation depends on it. With full trust a mirror
     // uses its node's real creation. Otherwise it uses the node's index in the creation map.
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
-    const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
+    const wanted = new Map(
+      given.map(({ acceptWarnings: _, ...one }) => [JSON.stringify([one, kind(one)]), one]),
+    );
     const before = this.#entries;
     for (const [key, entry] of before) {
       if (wanted.has(key)) continue;

@@ -137,7 +137,7 @@ export class Sites {
   }
 
   #configureLink(trunk: TrunkOptions, cluster: RemoteCluster): void {
-    const { open = [], ...options } = trunk.sites[cluster.joined.site]!;
+    const { open = [], acceptWarnings: _, ...options } = trunk.sites[cluster.joined.site]!;
     const known = this.#links.get(cluster);
     if (known !== undefined) {
       if (isDeepStrictEqual(known.options, options) && known.open.length > 0 === open.length > 0) {

@@ -31,19 +31,24 @@ describe("an answer", () => {
     "after a large binary": (term) => [Buffer.alloc(100_000), term],
   };
 
-  it.each(["File.Stream", "IO.Stream", "GenEvent.Stream", "File.Error", "File.CopyError", "File.LinkError", "File.RenameError"])(
-    "with a %s is denied wherever that is",
-    async (name) => {
-      let result: Term = 0;
-      await using two = await start(() => result, { structs: [name] });
-      for (const [place, wrap] of Object.entries(PLACES)) {
-        result = wrap(struct(name));
-        expect(await failure(call(two)), place).toEqual(FUNCTION_REFUSED);
-        expect(await failure(two.give(result)), place).toBe(REFUSED);
-      }
-      expect(two.clusters.denied[0]!.reason).toMatch(/has run\. Return plain data instead/);
-    },
-  );
+  it.each([
+    "File.Stream",
+    "IO.Stream",
+    "GenEvent.Stream",
+    "File.Error",
+    "File.CopyError",
+    "File.LinkError",
+    "File.RenameError",
+  ])("with a %s is denied wherever that is", async (name) => {
+    let result: Term = 0;
+    await using two = await start(() => result, { structs: [name] });
+    for (const [place, wrap] of Object.entries(PLACES)) {
+      result = wrap(struct(name));
+      expect(await failure(call(two)), place).toEqual(FUNCTION_REFUSED);
+      expect(await failure(two.give(result)), place).toBe(REFUSED);
+    }
+    expect(two.clusters.denied[0]!.reason).toMatch(/has run\. Return plain data instead/);
+  });
 
   it.each(["IO.Stream", ".IO.Stream"])("with a struct that is only called %s is denied", async (name) => {
     await using two = await start(() => 0);

@@ -6,11 +6,10 @@
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
 import { collectorProblem, headerProblem } from "@isthmus/bridge/internal";
-import { pemProblem } from "@isthmus/dist-handshake/internal";
 import { about, textOf } from "@isthmus/strategies/internal";
 import * as v from "valibot";
 import { version } from "../version.ts";
-import { readNamedFile } from "./named-file.ts";
+import { decodePem, readNamedFile } from "./named-file.ts";
 import type { ConfigReader, Sources } from "./reader.ts";
 import { map, mapOf, secret, withoutUndefined } from "./schema-types.ts";
 
@@ -143,12 +142,12 @@ function readTls(reader: ConfigReader, variables: Variables): OtlpOptions["tls"]
       () => readNamedFile(path, { checkPermissions: false }),
       () => undefined,
     );
-    const problem =
+    const pem =
       content === undefined
-        ? "cannot be read"
-        : pemProblem(content, what === "private key" ? what : "certificate");
-    if (problem !== undefined)
-      return variables.ignore(variable, `names a file that ${problem}. No spans are exported.`);
+        ? { problem: "cannot be read" }
+        : decodePem(content, what === "private key" ? what : "certificate");
+    if (typeof pem !== "string")
+      return variables.ignore(variable, `names a file that ${pem.problem}. No spans are exported.`);
     tls[option] = reader.pem(file, ["tracing"], what)!;
   }
   return tls;
