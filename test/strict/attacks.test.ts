@@ -1,5 +1,5 @@
-// Which attacks the boundary stops by itself, and which need the list of dangerous requests. SECURITY.md lists
-// the latter.
+// Which attacks the boundary stops by itself, and which need the list of dangerous requests. SECURITY.md
+// lists the latter.
 import "./other-guards-off.ts";
 import { phoenixPubSub } from "@isthmus/bridge";
 import { afterAll, beforeAll, expect, it } from "vitest";

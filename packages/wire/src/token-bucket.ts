@@ -12,6 +12,7 @@ export class TokenBucket {
     this.#tokens = burst;
   }
 
+  /** How many tokens there are at that time. */
   tokens(now: number): number {
     return Math.min(this.#burst, this.#tokens + ((now - (this.#at ?? now)) * this.#perSecond) / 1000);
   }

@@ -3,6 +3,7 @@ import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { resolve } from "node:path";
 import { limitAdvice } from "./system-limits.ts";
 
+/** What `readUserFile` accepts and refuses. */
 export interface UserFileOptions {
   readonly maxBytes: number;
   /** Whether to refuse a file that other users can access. */
@@ -11,6 +12,7 @@ export interface UserFileOptions {
   readonly allowsPipe?: boolean;
 }
 
+/** A file that a user has named. */
 export interface UserFile {
   readonly bytes: Buffer;
   /** Whether every user of the machine can read the file. */

@@ -22,6 +22,7 @@ export function entryPath(path: OptionPath): OptionPath {
   return path.slice(0, 2);
 }
 
+/** The entry whose `acceptWarnings` covers the option at `path`. */
 export function entryAt(options: CheckedOptions, path: OptionPath): AcceptsWarnings | undefined {
   return entryPath(path).reduce<object | undefined>(
     (outer, key) => outer && Reflect.get(outer, key),

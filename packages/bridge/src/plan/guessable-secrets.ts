@@ -24,6 +24,7 @@ const STAND_INS = [
   ["file", /^[\w./-]*(?:\.(?:cookie|secret|token|key|txt)|\/COOKIE)$/],
 ] as const;
 
+/** The ways in which a text can look like a stand-in for a secret. */
 export type Guessable = (typeof PLACEHOLDERS | typeof STAND_INS)[number][0];
 
 /** The kind of placeholder in any value, if it has one. */

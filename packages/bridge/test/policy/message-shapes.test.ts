@@ -1,4 +1,5 @@
-// Every shape that the form and the list of dangerous requests tell apart, each next to the nearest shapes that must count as something else.
+// Every shape that the form and the list of dangerous requests tell apart, each next to the nearest
+// shapes that must count as something else.
 import { atom } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { rexCall, spawnedCall } from "../../src/policy/call-shape.ts";
