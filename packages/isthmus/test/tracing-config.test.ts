@@ -1,6 +1,9 @@
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { describeConfig } from "../src/cli/describe.ts";
 import { parseConfig } from "../src/config/config.ts";
 
@@ -115,6 +118,17 @@ it.each([
   const said = warnings.map(({ message }) => message).join();
   expect(said).toContain(`${variable}, which names a file that`);
   expect(said).not.toContain("hush");
+});
+
+it("takes a variable's certificate with a byte order mark, and only warns about one in Latin-1", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-tracing-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const env = { OTEL_EXPORTER_OTLP_CERTIFICATE: join(folder, "ca.pem") };
+
+  writeFileSync(env.OTEL_EXPORTER_OTLP_CERTIFICATE, `\uFEFF${rootCertificates[0]}`);
+  expect(await tracing('{ otlp: "https://c" }', env)).toHaveProperty("otlp");
+  writeFileSync(env.OTEL_EXPORTER_OTLP_CERTIFICATE, `# caf\u00E9\n${rootCertificates[0]}`, "latin1");
+  expect(await tracing('{ otlp: "https://c" }', env)).toEqual({});
 });
 
 it("starts with variables that are meant for other programs", async () => {
