@@ -80,7 +80,7 @@ it.each([
   ],
 ])("a reload with %s", async (_, more, outcome) => {
   const before = bridge.output.length;
-  commands.write("north.yaml", `${file}${more}\n`);
+  commands.writeAsGiven("north.yaml", `${file}${more}\n`);
   bridge.signal("SIGHUP");
   await until(
     () => /configuration (not )?reloaded|out of memory/.test(bridge.output.slice(before)),

@@ -57,7 +57,9 @@ eachOtp("the starter's test", (otp) => {
       const commands = `${setup}\ncd '${starter}' && PATH=~/bin:$PATH\n${CHECK.trim()} > /dev/null\ncd shop && mix test`;
       const output = await shell(otp, home, commands, { ...env, INSTANCE: String(await freePort()) });
       expect(output).toContain("charging 5001 cents");
-      expect(output).not.toMatch(/warning|error/i);
+      // The starter calls this function to show that it has no route, and the bridge logs that.
+      const problems = output.match(/.*(warning|error).*/gi) ?? [];
+      expect(problems.filter((line) => !/signal denied.*Billing.Payments:limit\/0/.test(line))).toEqual([]);
     };
     const edit = (file: string, part: string | RegExp, change: (found: string) => string): void => {
       const text = readFileSync(join(starter, file), "utf8");

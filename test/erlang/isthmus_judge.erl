@@ -146,7 +146,7 @@ judge([], _, <<>>, Judge) ->
 judge([], Way, Bytes, Judge) ->
     case read(Bytes) of
         {ok, Term} ->
-            case allowed(class(Term), Way, Judge) andalso is_plain(Term) andalso is_clear(Term) andalso not numbers_atom(Term, Bytes) of
+            case must_pass(class(Term), Way, Judge) andalso is_plain(Term) andalso is_clear(Term) andalso not numbers_atom(Term, Bytes) of
                 true -> 2;
                 false -> 0
             end;
@@ -229,6 +229,10 @@ has_record(Bytes) ->
             end
         end, binary:matches(Bytes, <<67>>)).
 
+%% A plain message to an alias needs `info` as well as `reply`.
+must_pass(info, alias, Judge) -> allowed(info, alias, Judge) andalso allowed(info, pid, Judge);
+must_pass(Class, Way, Judge) -> allowed(Class, Way, Judge).
+
 allowed(Class, name, #judge{by_name = Classes}) -> lists:member(Class, Classes);
 allowed(info, alias, #judge{by_pid = Classes}) -> lists:member(reply, Classes);
 allowed(Class, _, #judge{by_pid = Classes}) -> lists:member(Class, Classes).
@@ -272,8 +276,10 @@ is_clear({_, {_, _}, _}) -> false;
 is_clear(Tuple) when is_tuple(Tuple), tuple_size(Tuple) > 0 ->
     case element(1, Tuple) of
         First when is_atom(First) ->
-            not lists:member(First, ['$gen_cast', system, 'EXIT', 'DOWN', nodeup, nodedown, io_request,
-                file_request, code_call, code_server, init, heart]);
+            %% The boundary takes any unknown label of a behaviour for a request.
+            not lists:prefix("$gen_", atom_to_list(First)) andalso
+                not lists:member(First, [system, 'EXIT', 'DOWN', nodeup, nodedown, io_request, file_request,
+                    code_call, code_server, init, heart, forward_to_local]);
         First when is_list(First); is_pid(First) -> false;
         _ -> true
     end;
