@@ -1,5 +1,6 @@
 import { atom, Pid } from "@isthmus/etf";
 import { expect, it } from "vitest";
+import { OPEN_PIDS } from "../../../test/support/open-pids.ts";
 import { bridgeIn, Loopback } from "./loopback.ts";
 import { down } from "./router/two-clusters.ts";
 
@@ -21,7 +22,8 @@ it("looks up hosts of configured nodes only, and dials others at their last addr
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     clusters: { shop },
-    routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING1] }],
+    routes: [{ from: "shop", to: "billing", name: "orders", nodes: [BILLING1], operations: ["info"] }],
+    policy: [OPEN_PIDS],
   });
   const orders = (await all.node("billing", BILLING1)).spawn({ name: "orders" });
   const shop1 = await all.node("shop", "shop1@other.example");

@@ -37,6 +37,9 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
   let arrived: string[] = [];
   const scopes = new Map<string, Core.PgScope>();
   const members = new Map<string, Core.Process>();
+  /** Processes that are in no exported group, so that only a rule about pids lets anything reach them. */
+  const outsiders = new Map<string, Core.Process>();
+  const pidScopes = new Map<string, Core.PgScope>();
   for (const name of Object.values(NODES).flat()) {
     const cluster = clusterOf(name);
     const node = await release.startNode({ ...own, name, cookie: cluster });
@@ -49,7 +52,9 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     // Unlike OTP's `pg`, our scope keeps sending to the name `pg` on hidden nodes, including mirrors.
     // A rule for any name would let that message through, and disturb the probes.
     scopes.set(name, release.startPg(node, { discoverIntervalMs: HOUR_MS }));
+    pidScopes.set(name, release.startPg(node, { scope: "pids", discoverIntervalMs: HOUR_MS }));
     members.set(name, node.serve(undefined, handlers));
+    outsiders.set(name, node.serve(undefined, handlers));
   }
   const clusters = Object.entries(NODES).map(([id, hosts]) => [
     id,
@@ -59,22 +64,28 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     clusters: Object.fromEntries(clusters),
     routes: [],
     mirrors,
-    groups: [{ from: "shop", to: "billing", groups: ["pids"] }],
+    groups: [{ from: "shop", to: "billing", scope: "pids", groups: ["pids"] }],
   });
   await until(() => bridge.status().clusters.flatMap(({ connected }) => connected).length === nodes.size);
   const mirrored = mirrors.flatMap((entry) => entry.nodes ?? []);
   const ready = () => bridge.status().mirrors.filter(({ port }) => port !== undefined);
   await until(() => ready().length === mirrored.length);
   for (const { name, port } of ready()) ports.set(name, port!);
-  // The shop learns a pid of each billing node from a group, one after the other.
-  const pids = new Map<string, Etf.Pid>();
-  const seen = (sender: string, group: string) => scopes.get(sender)!.members(atom(group));
-  for (const name of NODES.billing) {
-    for (const group of ["pids", ...GROUPS]) scopes.get(name)!.join(atom(group), members.get(name)!);
-    await until(() => seen(NODES.shop[0]!, "pids").length > pids.size);
-    const known = [...pids.values()].map(String);
-    pids.set(name, seen(NODES.shop[0]!, "pids").find((pid) => !known.includes(String(pid)))!);
+  // The shop learns the pids one after the other, from a scope that no later configuration exports.
+  const learned = () => pidScopes.get(NODES.shop[0]!)!.members(atom("pids"));
+  async function learn(name: string, process: Core.Process): Promise<Etf.Pid> {
+    const known = learned().map(String);
+    pidScopes.get(name)!.join(atom("pids"), process);
+    await until(() => learned().length > known.length);
+    return learned().find((pid) => !known.includes(String(pid)))!;
   }
+  const [pids, memberPids] = [new Map<string, Etf.Pid>(), new Map<string, Etf.Pid>()];
+  for (const name of NODES.billing) {
+    for (const group of GROUPS) scopes.get(name)!.join(atom(group), members.get(name)!);
+    pids.set(name, await learn(name, outsiders.get(name)!));
+    memberPids.set(name, await learn(name, members.get(name)!));
+  }
+  const seen = (sender: string, group: string) => scopes.get(sender)!.members(atom(group));
   const mirrorOf = (node: string) => ready().find(({ of }) => of === node)!.name;
 
   /** The answer to a ping proves that the peer has read everything that was sent before it. */
@@ -115,7 +126,10 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
       const direct: string[] = [];
       if (probe.operation === "group") {
         const shown = seen(probe.sender, probe.target).map(String);
-        return { bridge: [], direct: NODES.billing.filter((node) => shown.includes(String(pids.get(node)))) };
+        return {
+          bridge: [],
+          direct: NODES.billing.filter((node) => shown.includes(String(memberPids.get(node)))),
+        };
       }
       const addresses = probe.target === "pid" ? [...pids.values()] : mirrored.map(mirrorOf);
       for (const address of addresses) direct.push(...(await send(probe, address)));

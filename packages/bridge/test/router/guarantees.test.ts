@@ -136,8 +136,10 @@ it.each([
 it("a broadcast to many members is not overtaken by a later message to one of them", {
   tags: ["long"],
 }, async () => {
-  const groups = [{ from: "shop", to: "billing", groups: ["all"], mode: "fan_out" }] as const;
-  await using two = await startTwoClusters({ groups });
+  const groups = [
+    { from: "shop", to: "billing", groups: ["all"], mode: "fan_out", operations: ["info"] },
+  ] as const;
+  await using two = await startWithOpenPids({ groups });
   const [here, there] = [startPg(two.shop1), startPg(two.billing1)];
   const last = two.billing1.spawn();
   there.join(atom("all"), [...Array.from({ length: 2000 }, () => two.billing1.spawn()), last]);
@@ -181,7 +183,7 @@ it("a proxy pid for one of the bridge's own processes reaches no process", async
 });
 
 it("a sender's exit does not hide that its queued message was dropped", { tags: ["long"] }, async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const { near, far, nearThere, farHere } = await pair(two);
   const fired = down(near, farHere);
   await two.settled();
@@ -232,7 +234,7 @@ describe("the DOWN for a refused monitor", () => {
     tags: ["long"],
   }, async () => {
     // One node may have a quarter of the relations.
-    await using two = await startTwoClusters({ limits: { maxRelations: 12 } });
+    await using two = await startWithOpenPids({ limits: { maxRelations: 12 } });
     const { near, far, farHere, nearThere } = await pair(two);
     const release = holdAnswers(two);
     far.send(nearThere, atom("last"));
@@ -270,7 +272,7 @@ it("a message that only mentions a monitor which was told noproc is delivered", 
 });
 
 it("a drain forwards the casts that the bridge has not read yet", { tags: ["long"] }, async () => {
-  await using two = await startTwoClusters();
+  await using two = await startWithOpenPids();
   const { near, far, farHere } = await pair(two);
   const { bridge } = two.clusters;
   for (let i = 0; i < 9000; i++) near.send(farHere, [i, Buffer.alloc(200)]);

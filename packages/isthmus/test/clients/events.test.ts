@@ -35,7 +35,7 @@ it("structs, payloads that look like requests, any dispatcher and large events a
 });
 
 it("a client that does not read gets a gap, and delays nobody", { tags: ["long"] }, async () => {
-  const { scene, client, pubSub } = await startScene({ boundary, limits: { maxBroadcastBytes: 2 ** 20 } });
+  const { scene, client, pubSub } = await startScene({ limits: { maxBroadcastBytes: 2 ** 20 } });
   const other = await scene.client();
   const [slow, quick] = [await listen(client), await listen(other)];
   const connection = client.node.connection(atom("a@127.0.0.1"))!;

@@ -22,6 +22,10 @@ import { wholeSchema } from "../../src/config/schema.ts";
 import { keysAt } from "../../src/config/shapes.ts";
 import { wholeSchema as formSchema, parseFormConfig } from "../../src/form/config.ts";
 import { DH_PARAMETERS, FORM, LEASES, POOL, RUN, WEB } from "./complete-files.ts";
+import { listRisksAsWarnings } from "./support.ts";
+
+// The complete files use every key, including the risky ones.
+listRisksAsWarnings();
 
 let made: Certificates;
 beforeAll(() => {
