@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { startNode } from "@isthmus/core";
 import { epmdResolver } from "@isthmus/epmd-client";
-import { atom, tuple } from "@isthmus/etf";
+import { atom } from "@isthmus/etf";
 import { beam, cluster, folder, HOST, options, packed, print, start, turns } from "./measure.mjs";
 import { spread, table } from "./table.mjs";
 
@@ -60,13 +60,7 @@ async function row(count) {
   });
   const { node } = cluster("a", name);
   await caller.connect(node);
-  let answered;
-  const self = caller.spawn({ onMessage: () => answered() });
-  const call = () =>
-    new Promise((resolve) => {
-      answered = resolve;
-      self.send({ name: "bench", node }, tuple(atom("ask"), self.pid, atom("up")));
-    });
+  const call = () => caller.call({ name: "bench", node }, atom("up"), { timeoutMs: 60_000 });
   const [rounds] = await turns([bridge], async () => {
     write(file, name, count, ++version);
     const check = await timed(async () => {
