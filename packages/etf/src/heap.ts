@@ -1,4 +1,4 @@
-// Lets a large term fail by itself, before it fills the heap and ends the program. Code that builds a term or
+// Throws an error for a large term before it fills the heap and ends the program. Code that builds a term or
 // a value checks the heap every few megabytes, and before each large allocation. Small terms are exempt.
 
 import { hasHeapFor } from "#platform";

@@ -12,7 +12,7 @@ const MAX_NEW_ATOMS = 10_000;
 
 /** The names that may have reached a node. */
 const sent = new Map<string, Atom>();
-/** The other names that count, each with the number of unsettled values that contain it. */
+/** The names that may still be sent, each with the number of waiting values that contain it. */
 const pending = new Map<string, number>();
 
 /** The new atoms of one value. Settle them with `keep` or `release`, of which only the first call counts. */
