@@ -205,7 +205,7 @@ console.log(process.versions[runtime], sum);
 }
 
 /**
- * Compiles a program as CommonJS, tests it with Jest as docs/nodejs/call-elixir.md says, and bundles the CLI
+ * Compiles a program as CommonJS, tests it with Jest as docs/nodejs/frameworks.md says, and bundles the CLI
  * into one file.
  */
 async function useTools(folder, packages) {
@@ -236,7 +236,7 @@ async function useTools(folder, packages) {
     ]);
   }
 
-  const guide = readFileSync(join(root, "docs", "nodejs", "call-elixir.md"), "utf8");
+  const guide = readFileSync(join(root, "docs", "nodejs", "frameworks.md"), "utf8");
   const config = JSON.parse(/```json\n(\{\s*"transform"[\s\S]*?)```/.exec(guide)[1]);
   const preset = JSON.stringify(config).replaceAll('"ts-jest"', JSON.stringify(tool("ts-jest")));
   writeFileSync(join(app, "jest.config.json"), preset);

@@ -81,6 +81,15 @@ async function inOneCluster(otpA: OtpRelease, otpB: OtpRelease): Promise<string[
   return outcomes(await start("a1@127.0.0.1", otpA), await start("b1@127.0.0.1", otpB));
 }
 
+/** What the guide says works with `visible: true`, with full trust, and through mirrors with rules. */
+function documentedDifferences(): string[] {
+  const page = readFileSync(new URL("../../docs/guides/trusted-clusters.md", import.meta.url), "utf8");
+  const section = page.split("\n### Compared with one cluster\n")[1]!.split("\n#")[0]!;
+  const needVisible = Array.from(section.matchAll(/^\| (`.*?) \|/gm), ([, title]) => `${title}: yes no no`);
+  const needTrust = Array.from(section.matchAll(/^- (.*)/gm), ([, title]) => `${title}: yes yes no`);
+  return [...needVisible, ...needTrust];
+}
+
 const PAIRS = [
   [29, 29],
   [25, 25],
@@ -100,19 +109,13 @@ it.each(availableRows(isNightly ? PAIRS : PAIRS.slice(0, 1)))(
       const found = await outcomes(clusters.a, clusters.b);
       columns.push(found.map((value, i) => (value === wanted[i] ? "yes" : "no")));
     }
-    const rows = SCENARIOS.map(({ title, why = "" }, i) =>
-      [title, ...columns.map((column) => column[i]), why].join(" | ").trimEnd(),
-    );
-    const page = readFileSync(new URL("../../docs/guides/trusted-clusters.md", import.meta.url), "utf8");
-    const [, table = ""] = page.split(/^\| what works in one cluster .*\n.*\n/m);
-    const documented = table.split("\n\n")[0]!.split("\n");
     // pg of OTP 25 and 29 do not understand each other, in one cluster either
     const isComparable = (row: string): boolean => otpA === otpB || !row.startsWith("`pg`");
-    const expected = documented.map((row) => row.slice(2, -1).replace(/ +/g, " ").trimEnd());
-    const differences = rows.filter((row) => row.includes("| no |"));
-    expect(differences.filter(isComparable)).toEqual(expected.filter(isComparable));
-    // each is explained
-    for (const row of expected) expect(row).not.toMatch(/\|$/);
+    const rows = SCENARIOS.map(({ title }, i) => `${title}: ${columns.map((column) => column[i]).join(" ")}`);
+    const differences = rows.filter((row) => !row.endsWith(": yes yes yes"));
+    expect(differences.filter(isComparable).sort()).toEqual(
+      documentedDifferences().filter(isComparable).sort(),
+    );
   },
   240_000,
 );

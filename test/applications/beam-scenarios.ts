@@ -3,8 +3,6 @@ export interface Scenario {
   readonly title: string;
   /** An expression whose value has no pids. */
   readonly code: string;
-  /** Why the value differs from that in one cluster, where it does. */
-  readonly why?: string;
 }
 
 const worker = (code: string): string => `W = gen_server:call({orders, N}, spawn_worker), ${code}`;
@@ -56,14 +54,14 @@ export const SCENARIOS: readonly Scenario[] = [
     code: `{_, R} = spawn_monitor(N, timer, sleep, [0]), ${down}`,
   },
   {
+    // This needs full trust, because only the options `link` and `monitor` are forwarded.
     title: "`spawn_opt/5` with a priority",
     code: "P = spawn_opt(N, timer, sleep, [5000], [{priority, high}]), rpc:call(N, erlang, process_info, [P, priority])",
-    why: "only the options `link` and `monitor` are forwarded",
   },
   {
+    // This needs full trust, because a rule names functions, and a closure has no name.
     title: "`spawn/2` with a closure",
     code: `X = 2, {_, R} = spawn_monitor(N, fun() -> exit({X, node()}) end), ${down}`,
-    why: "a rule names functions, and a closure has no name",
   },
   {
     title: "`rpc:call/4`, `rpc:multicall/4`",
@@ -74,14 +72,14 @@ export const SCENARIOS: readonly Scenario[] = [
     code: "{erpc:call(N, lists, seq, [1, 3]), erpc:multicall([N], lists, seq, [1, 2])}",
   },
   {
+    // This needs full trust, because a closure has no name that a rule could allow.
     title: "`erpc:call/2` with a closure",
     code: "X = 2, erpc:call(N, fun() -> {X, node()} end)",
-    why: "a closure has no name that a rule could allow",
   },
   {
+    // This needs full trust, because no rule allows requests to `rex`.
     title: "`rpc:sbcast/3`",
     code: "rpc:sbcast([N], orders, hello)",
-    why: "no rule allows requests to `rex`",
   },
   {
     title: "output of a function",
@@ -100,49 +98,46 @@ export const SCENARIOS: readonly Scenario[] = [
     code: "seq_trace:set_token(label, {order, 1}), seq_trace:set_token(send, true), gen_server:call({orders, N}, {echo, x}), seq_trace:get_token(label)",
   },
   {
+    // This needs full trust, because the bridge does not look into binaries.
     title: "a pid in a binary",
     code: "P = binary_to_term(rpc:call(N, erlang, term_to_binary, [element(1, gen_server:call({orders, N}, whoami))])), gen_server:call(P, {add, 1, 2})",
-    why: "the bridge does not look into binaries",
   },
   {
     title: "`list_to_pid(pid_to_list(P))`",
     code: "{P, _} = gen_server:call({orders, N}, whoami), list_to_pid(pid_to_list(P)) =:= P",
   },
   {
+    // This needs full trust, because proxy pids sort differently from the originals.
     title: "the order of pids",
     code: "Ps = [gen_server:call({orders, N}, spawn_worker) || _ <- lists:seq(1, 9)], lists:sort(Ps) =:= gen_server:call({orders, N}, {echo, Ps})",
-    why: "proxy pids sort differently from the originals",
   },
   {
     title: "`sys:get_state/1`, `sys:replace_state/2`",
     code: "sys:replace_state({orders, N}, fun(S) -> S end), is_map(sys:get_state({orders, N}))",
   },
   {
+    // This needs full trust, because `*` in a rule does not match supervisors.
     title: "`supervisor:which_children/1`",
     code: "length(supervisor:which_children({kernel_sup, N})) > 0",
-    why: "`*` in a rule does not match supervisors",
   },
   { title: "observer's functions", code: "is_list(rpc:call(N, observer_backend, sys_info, []))" },
   {
+    // This needs full trust, because `*` in a rule does not match Mnesia's servers.
     title: "Mnesia: a table on both nodes",
     code: "ok = mnesia:start(), ok = rpc:call(N, mnesia, start, []), {ok, _} = mnesia:change_config(extra_db_nodes, [N]), {atomic, ok} = mnesia:create_table(t, [{ram_copies, [node(), N]}]), {atomic, ok} = mnesia:transaction(fun() -> mnesia:write({t, 1, 2}) end), rpc:call(N, mnesia, dirty_read, [t, 1])",
-    why: "`*` in a rule does not match Mnesia's servers",
   },
   {
     title: "`pg` groups",
     code: `{ok, _} = pg:start(pg), {orders, N} ! x, rpc:call(N, pg, start, [pg]), rpc:call(N, pg, join, [g, element(1, gen_server:call({orders, N}, whoami))]),
       fun Wait(Left) -> case pg:get_members(g) of [] when Left > 0 -> timer:sleep(50), Wait(Left - 1); Members -> length(Members) end end(50)`,
-    why: "`pg` ignores hidden nodes, so use [`groups`][groups]",
   },
-  { title: "`nodes/0`", code: "nodes()", why: "mirrors are hidden nodes, so use `nodes(hidden)`" },
+  { title: "`nodes/0`", code: "nodes()" },
   {
     title: "`net_kernel:monitor_nodes/1`",
     code: "net_kernel:monitor_nodes(true), disconnect_node(N), receive {nodedown, N} -> down after 1000 -> lost end",
-    why: "mirrors are hidden nodes, so use the option `{node_type, all}`",
   },
   {
     title: "`global:register_name/2`",
     code: "global:sync(), yes = global:register_name(g, self()), timer:sleep(200), rpc:call(N, global, whereis_name, [g]) =:= self()",
-    why: "`global` ignores hidden nodes, so use a route",
   },
 ];

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,7 +7,6 @@ import { type HiddenNode, startNode } from "@isthmus/core";
 import { type Atom, atom, NativeRecord, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, test } from "vitest";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
-import { fromGuide } from "../support/guides.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { root } from "../support/pages.ts";
 import { peersRequired } from "../support/peers.ts";
@@ -116,11 +115,10 @@ describe.skipIf(sbin === undefined)(sbin === undefined ? MISSING : "RabbitMQ", (
     expect(records.some((record) => record instanceof NativeRecord)).toBe(false);
   });
 
-  it("the guide's plugin registers its name, and returns an error whether it was thrown or returned", async () => {
+  it("the example's plugin registers its name, and returns an error whether it was thrown or returned", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-plugin-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    writeFileSync(join(folder, "team_api.erl"), fromGuide("erlang", "-module(team_api)"));
-    writeFileSync(join(folder, "team_api.app"), fromGuide("erlang", "{application, team_api"));
+    cpSync(join(root, "examples/rabbitmq-plugin"), folder, { recursive: true });
     // Debian's RabbitMQ runs on Debian's Erlang.
     execFileSync("/usr/bin/erlc", ["team_api.erl", join(root, "beam/src/isthmus_drain.erl")], {
       cwd: folder,

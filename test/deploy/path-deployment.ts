@@ -93,7 +93,7 @@ export async function bothServe(): Promise<void> {
 /** Rejects if the page's commands end with a failure. */
 export function rollOut(file: string): Promise<string> {
   writeFileSync(inExample("isthmus.yaml"), file);
-  return shell("set +e", printed("operate", "systemctl restart"));
+  return shell(printed("operate", "roll-out.sh"));
 }
 
 /** Makes calls for as long as `work` takes, and expects all of them to be answered. */

@@ -23,7 +23,6 @@ const NATS = ["nats1", "nats2", "nats3"];
 /** In the order of their addresses, which begin with those that Deploy gives the nodes. */
 const MACHINES = [...SHOP, ...BILLING, ...POOL, ...NORTH, ...SOUTH, ...NATS, "laptop"];
 const LONG = { timeout: 600_000 };
-const GUIDE = readFileSync(join(root, "docs/guides/two-sites.md"), "utf8");
 
 const machines = new Map<string, SeparateMachine>();
 const on = (name: string): SeparateMachine => machines.get(name)!;
@@ -67,20 +66,16 @@ function inRelease(name: string, command: string): [string, Env] {
 
 const inShop = (code: string): Promise<string> => on("shop1").run(...inRelease("shop1", `rpc '${code}'`));
 
-/** Runs Deploy's commands on a bridge's machine, with more lines before its `systemctl` commands. */
-async function deploy(name: string, file: string, lines: string, env: Env = {}): Promise<void> {
-  const omitted = /leave out the lines with `(\w+)` in the north, and those with `(\w+)` in the south/.exec(
-    GUIDE,
-  );
-  const word = NORTH.includes(name) ? omitted?.[1] : SOUTH.includes(name) ? omitted?.[2] : undefined;
-  const commands = blockWith("deploy", "useradd")
-    .split("\n")
-    .filter((line) => word === undefined || !line.includes(word))
-    .join("\n")
-    .replace(/^(?=systemctl)/m, () => `${lines}\n`);
-
+/** Runs the manual's commands on a bridge's machine. */
+async function deploy(name: string, file: string, commands: string, env: Env = {}): Promise<void> {
   await on(name).receive("isthmus.yaml", file);
   await on(name).run(`umask 022\n${commands}`, { ...secrets, ...env });
+}
+
+/** The commands of the guide for one machine of a site. */
+function commandsOf(site: "north" | "south"): string {
+  const own = fromGuide("sites", site === "north" ? "echo SHOP_HOSTS" : "echo BILLING_HOSTS");
+  return fromGuide("sites", "useradd") + own;
 }
 
 async function allAreListed(): Promise<void> {
@@ -238,14 +233,16 @@ describeNetwork("the recipes", () => {
   describe("a pool", () => {
     beforeAll(async () => {
       await boot(POOL);
-      await deploy("gate1", STARTER, "");
+      const commands = blockWith("deploy", "useradd");
+      await deploy("gate1", STARTER, commands);
 
       // The files of `isthmus init` and of several guides take their cookies from variables.
       const withVariables = STARTER.replace(
         /\{ file: (\w+)\.cookie \}/g,
         (_, id) => `\${${id.toUpperCase()}_COOKIE}`,
       );
-      await deploy("gate2", withVariables, "env | grep _COOKIE= >> /etc/isthmus/environment");
+      const addCookies = "env | grep _COOKIE= >> /etc/isthmus/environment\n";
+      await deploy("gate2", withVariables, commands.replace(/^(?=systemctl)/m, addCookies));
     }, LONG.timeout);
 
     itKeepsThePromises(POOL);
@@ -262,16 +259,12 @@ describeNetwork("the recipes", () => {
       for (const name of SOUTH) {
         await on(name).receive("trunk.pem", certificate);
         await on(name).receive("trunk.key", key);
-        await deploy(
-          name,
-          fromGuide("sites", "shop: { site: north }"),
-          fromGuide("sites", "trunk.pem trunk.key"),
-        );
+        await deploy(name, fromGuide("sites", "shop: { site: north }"), commandsOf("south"));
       }
       for (const [i, name] of NORTH.entries()) {
         await on(name).receive("trunk.pem", certificate);
-        const lines = fromGuide("sites", "echo SOUTH_HOST").replace("south1", SOUTH[i]!);
-        await deploy(name, fromGuide("sites", "billing: { site: south }"), lines);
+        const commands = commandsOf("north").replace("south1", SOUTH[i]!);
+        await deploy(name, fromGuide("sites", "billing: { site: south }"), commands);
       }
     }, LONG.timeout);
 
@@ -293,7 +286,13 @@ describeNetwork("the recipes", () => {
           await on(name).receive("nats-ca.pem", ca);
           const lines = fromGuide("sites", "echo MACHINE").replace("MACHINE=1", `MACHINE=${i + 1}`);
           const env = { NATS_PASSWORD: secrets[`${site}_PASSWORD`]! };
-          await deploy(name, overNats(site), `${lines}install -m 644 nats-ca.pem /etc/isthmus`, env);
+          const instead = `${lines}install -m 644 nats-ca.pem /etc/isthmus`;
+          await deploy(
+            name,
+            overNats(site),
+            commandsOf(site).replace(/.*trunk\.pem.*/, () => instead),
+            env,
+          );
         }
       }
     }, LONG.timeout);

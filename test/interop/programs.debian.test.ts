@@ -41,7 +41,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
   "packages/core/README.md": { section: "Process groups: `pg`", printed: ['{hello, <<"all">>}'] },
   "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
   "packages/isthmus/README.md": { instead: example },
-  "docs/guides/trusted-clusters.md": {
+  "docs/guides/lease.md": {
     before: `const [url, token, stop] = [process.env.CONSUL_URL, process.env.CONSUL_TOKEN, () => undefined];
 const start = () => console.log("started");`,
     instead: async () => ({
@@ -72,7 +72,7 @@ const start = () => console.log("started");`,
  * Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance.
  */
 const ELSEWHERE =
-  /^README|^docs\/(guides\/discovery|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+  /^README|^docs\/(guides\/(discovery|tracing)|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 
 let nodes: ElixirNodes;
 let consul: Consul;

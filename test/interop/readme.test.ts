@@ -64,10 +64,17 @@ async function run(line: string, expected: string): Promise<void> {
   if (ends === undefined) await wait(() => !one.running || printed(expected), `"${text}" is done`);
 }
 
-it.each([
-  ["README.md", "Use Elixir and Node.js together"],
-  ["packages/client/README.md", "Call a GenServer"],
-])("%s: %s", async (page, title) => {
+it("the README's program calls an Elixir node", async () => {
+  const [, program] = /```js\n(.*?)```/s.exec(readFileSync(`${root}README.md`, "utf8"))!;
+  writeFileSync(`${folder}/call.mjs`, program!);
+  await run(`elixir --name shop1@127.0.0.1 --cookie biscuit -e 'IO.puts("ready")' --no-halt &`, "");
+  await wait(() => printed("ready"), "it prints ready");
+
+  await run("SHOP_COOKIE=biscuit node call.mjs", "GRÜSSE");
+  await wait(() => printed("GRÜSSE"), "it prints GRÜSSE");
+});
+
+it.each([["packages/client/README.md", "Call a GenServer"]])("%s: %s", async (page, title) => {
   const section = readFileSync(`${root}${page}`, "utf8").split(`\n## ${title}\n`)[1]!.split("\n## ")[0]!;
   for (const [block, , text] of section.matchAll(/```(elixir|erlang|js|yaml)\n([\s\S]*?)```/g)) {
     const name = [...section.slice(0, section.indexOf(block)).matchAll(/`(\w+\.\w+)`/g)].at(-1)![1]!;

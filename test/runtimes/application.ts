@@ -1,4 +1,4 @@
-// An application that is made of the files in docs/nodejs/call-elixir.md, and the Elixir node that it calls
+// An application that is made of the files in docs/nodejs/frameworks.md, and the Elixir node that it calls
 // through a strict bridge.
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -39,7 +39,7 @@ export class Application {
     this.write("package.json", '{ "private": true }');
     const flags = ["--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"];
     await promisify(execFile)("npm", ["install", ...flags, ...packages], { cwd: this.folder });
-    const page = readFileSync(join(root, "docs/nodejs/call-elixir.md"), "utf8");
+    const page = readFileSync(join(root, "docs/nodejs/frameworks.md"), "utf8");
     for (const [, name, text] of page.matchAll(/`([\w/.]+)`:\n\n```js\n([\s\S]*?)```/g))
       this.write(name, text);
     // plain bundles share no classes with each other, which is the hardest case for several copies

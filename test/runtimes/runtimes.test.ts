@@ -1,4 +1,4 @@
-// The examples of docs/nodejs/call-elixir.md, in the real tools and against a real Elixir node.
+// The examples of docs/nodejs/frameworks.md, in the real tools and against a real Elixir node.
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

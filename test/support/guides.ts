@@ -9,10 +9,12 @@ export const STARTER = readFileSync(join(root, "examples/starter/isthmus.yaml"),
 export const ADDITION = "# add to isthmus.yaml\n";
 
 const GUIDES = {
+  cookies: "docs/guides/cookies.md",
   tls: "docs/guides/tls.md",
   pubsub: "docs/guides/pubsub.md",
   failover: "docs/guides/failover.md",
   clients: "docs/nodejs/call-elixir.md",
+  frameworks: "docs/nodejs/frameworks.md",
   partners: "docs/guides/partners.md",
   erlang: "docs/guides/erlang.md",
   sites: "docs/guides/two-sites.md",

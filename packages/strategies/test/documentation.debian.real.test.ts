@@ -42,13 +42,13 @@ it("the program in the README connects to a BEAM and prints what it says", async
   expect(await run("readme", program)).toEqual([beam.node]);
 });
 
-it("the page of discovery has modules for custom", () => expect(modules).toHaveLength(2));
+it("the page of discovery has a module for custom", () => expect(modules).toHaveLength(1));
 
 it.each(modules)("a module for custom finds a BEAM: %s", async (code) => {
   const name = `custom-${modules.indexOf(code)}`;
   const file = new URL(`${name}-${process.pid}.js`, import.meta.url);
   writeFileSync(file, code.replace(/10\.0\.0\.\d+/g, "127.0.0.1"));
-  const options = JSON.stringify({ module: file.href, options: { region: "eu" } });
+  const options = JSON.stringify({ module: file.href });
   const text = program.replace(/epmd\(\{.*?\}\)/, () => `custom(${options})`);
   try {
     expect(await run(name, `import { custom } from "@isthmus/strategies/custom";\n${text}`)).toEqual([

@@ -25,7 +25,7 @@ else
   end
 end
 
-guide = File.read!(Path.join(__DIR__, "../../../../docs/nodejs/client-guide.md"))
+guide = File.read!(Path.join(__DIR__, "../../../../docs/guides/tracing.md"))
 [source] = Regex.run(~r/defmodule MyApp.Span do.*?\nend\n/s, guide)
 Code.eval_string(source)
 
