@@ -73,7 +73,13 @@ const FAULTS: Record<string, Fault> = {
   cut(world) {
     const node = anyNode(world);
     for (const connection of someConnections(world, node)) {
-      world.history.fault("cut", `the connection of ${node.name} to ${connection.peer} is cut`, node.name);
+      const { peer } = connection;
+      world.history.connectionFault(
+        "cut",
+        `the connection of ${node.name} to ${peer} is cut`,
+        node.name,
+        peer,
+      );
       node.busyUntil = now + random.pick([0, 50, 300]);
       connection.socket.cut();
     }
@@ -84,7 +90,8 @@ const FAULTS: Record<string, Fault> = {
     const connections = someConnections(world, node);
     if (connections.length > 0) sendLastWords(world, node);
     for (const connection of connections) {
-      world.history.fault("disconnect", `${node.name} disconnects from ${connection.peer}`, node.name);
+      const { peer } = connection;
+      world.history.connectionFault("disconnect", `${node.name} disconnects from ${peer}`, node.name, peer);
       node.busyUntil = now + random.pick([0, 50, 300]);
       node.close(connection);
     }

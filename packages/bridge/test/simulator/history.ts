@@ -42,8 +42,27 @@ export interface Sent {
   readonly isLarge: boolean;
   /** The filling of its body, which must arrive unchanged. */
   readonly padding: Term;
-  /** `by` is undefined when it reached a node that had no such process. */
-  readonly arrivals: { by: Actor | undefined; step: number; at: number; isUnregistered?: boolean }[];
+  readonly arrivals: Arrival[];
+}
+
+export interface Arrival {
+  /** Undefined when the signal reached a node that had no such process. */
+  readonly by: Actor | undefined;
+  /** The receiver's connection. */
+  readonly over?: BeamConnection;
+  readonly step: number;
+  readonly at: number;
+  readonly isUnregistered?: boolean;
+}
+
+export interface Fault {
+  readonly kind: string;
+  readonly node?: string;
+  /** The other end, if the fault has broken one connection of `node`. */
+  readonly peer?: string;
+  readonly clusters?: readonly string[];
+  readonly step: number;
+  readonly at: number;
 }
 
 /** A monitor, link, call or spawn request of a process. */
@@ -76,8 +95,7 @@ export interface Broadcast {
 export class History {
   readonly sent: Sent[] = [];
   readonly relations: Relation[] = [];
-  readonly faults: { kind: string; node?: string; clusters?: readonly string[]; step: number; at: number }[] =
-    [];
+  readonly faults: Fault[] = [];
   readonly broadcasts: Broadcast[] = [];
   /** Each routing, with the steps between which a bridge may have used it. */
   readonly routings: { routing: Routing; from: number; until: number }[] = [];
@@ -107,6 +125,10 @@ export class History {
 
   fault(kind: string, text: string, node?: string, clusters?: readonly string[]): void {
     this.faults.push({ kind, node, clusters, at: now, step: this.note(() => `FAULT ${text}`) });
+  }
+
+  connectionFault(kind: string, text: string, node: string, peer: string): void {
+    this.faults.push({ kind, node, peer, at: now, step: this.note(() => `FAULT ${text}`) });
   }
 
   violate(rule: string, text: string, ...about: Actor[]): void {
