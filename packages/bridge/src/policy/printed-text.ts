@@ -30,11 +30,11 @@ const term = new CanonicalTerm();
  * which limits its size and depth.
  * @param position a reply is `{Tag, Value}`
  */
-export function printedTextEdits(out: TermWriter, position: "reply" | "reason"): Edit[] {
+export function printedTextEdits(out: TermWriter, position: "reply" | "batch" | "reason"): Edit[] {
   const edits: Edit[] = [];
   if (mayHaveException(out)) {
     term.start(out);
-    if (position === "reply") term.skip(term.tuple() - 1);
+    if (position !== "reason") term.skip(term.tuple() - 1);
     readExceptions(edits);
   }
 

@@ -48,3 +48,33 @@ export type ResultOf<Signature, Given> = Signature extends (...args: infer Argum
       ? Result
       : never
   : never;
+
+declare const STREAMED: unique symbol;
+
+/** The result type of a function that returns an `Isthmus.Stream`. Read it with `Client.stream`. */
+export interface StreamOf<Value> {
+  readonly [STREAMED]: Value;
+}
+
+/** The type of a stream's values. A function without types has values of any type. */
+export type ValueOf<Result> = unknown extends Result
+  ? Result
+  : Result extends StreamOf<infer Value>
+    ? Value
+    : never;
+
+/** Whether all or none of a function's signatures return a stream. It is `boolean` if that is unknown. */
+type IsStream<Signature> = Signature extends (...args: never) => infer Result
+  ? unknown extends Result
+    ? boolean
+    : [Result] extends [never]
+      ? boolean
+      : Result extends StreamOf<unknown>
+        ? true
+        : false
+  : boolean;
+
+/** The names of the functions that may return a stream, or that may return something else. */
+export type NamesWhere<Functions, Streams extends boolean> = {
+  [Name in NamesOf<Functions>]: Streams extends IsStream<Functions[Name]> ? Name : never;
+}[NamesOf<Functions>];

@@ -67,6 +67,8 @@ export const KNOWN: ReadonlyMap<string, Pair> = new Map(
     "Elixir.Decimal.t": iso("Decimal"),
     "Elixir.MapSet.t": ["Set<$>", "ReadonlySet<$>"],
     "Elixir.Keyword.t": keyword,
+    "Elixir.Isthmus.Stream.t": ["StreamOf<$>", "never"],
+    "isthmus_stream.source": ["StreamOf<$>", "never"],
     // These built-in types of Elixir are written without a module, as in `keyword()`.
     "elixir.keyword": keyword,
     "elixir.charlist": ["number[]", "readonly number[]"],

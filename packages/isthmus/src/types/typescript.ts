@@ -64,7 +64,8 @@ const MAX_INLINE_LENGTH = 1000;
 const SET_AS_STRUCT = '{ __struct__: "MapSet"; map: unknown }';
 
 /** The names that the generated file may import. */
-const IMPORTS = "Atom AtomOf Float KeywordOf OkOf Pid Port Reference Sent StructOf Term TupleOf".split(" ");
+const IMPORTS =
+  "Atom AtomOf Float KeywordOf OkOf Pid Port Reference Sent StreamOf StructOf Term TupleOf".split(" ");
 const GLOBALS = "Date Extract Map Modules Opaque ReadonlyMap ReadonlySet Set Uint8Array".split(" ");
 const OPAQUE = `
 declare const OPAQUE: unique symbol;

@@ -1,0 +1,38 @@
+// A stream is the `erpc` call `isthmus_stream:run(Alias, Module, Function, Arguments)`, and is judged as a
+// call of the function inside. No other request is unwrapped, so a cast or `rex` cannot reach that helper.
+// `beam/src/isthmus_stream.erl` describes the protocol.
+
+import { STREAM_PROTOCOL } from "@isthmus/core/internal";
+import type { TermWriter } from "@isthmus/etf";
+import { CanonicalTerm, TAG } from "./canonical-term.ts";
+
+// One reader is enough, because batches are judged one at a time.
+const batch = new CanonicalTerm();
+
+/** If the next terms are the helper's module, name and arguments, moves to `Alias`. */
+export function enterStream(term: CanonicalTerm): boolean {
+  if (!term.is(STREAM_PROTOCOL.module)) return false;
+  const { mark } = term;
+  const isRun = term.skip().take(STREAM_PROTOCOL.function) && term.tag === TAG.LIST && term.length === 4;
+  if (isRun) term.head();
+  else term.goTo(mark);
+  return isRun;
+}
+
+/** Whether a message is `{Alias, List}`. The caller has checked the alias. */
+export function isBatch(out: TermWriter): boolean {
+  return batch.start(out).enter(2) && batch.skip().tag === TAG.LIST;
+}
+
+/** Whether each value of a batch would be within `maxBytes` as an answer, which has a reference too. */
+export function hasValuesWithin(out: TermWriter, maxBytes: number): boolean {
+  if (out.length <= maxBytes) return true;
+
+  batch.start(out).enter(2);
+  const envelope = batch.skip().mark;
+  for (let left = batch.head(); left > 0; left--) {
+    const { mark } = batch;
+    if (batch.skip().hitLimit || envelope + batch.mark - mark > maxBytes) return false;
+  }
+  return true;
+}

@@ -1,0 +1,113 @@
+// The streams of exported functions. Each is a call, whose process sends batches of values to an alias of its
+// reader before it returns. `beam/src/isthmus_stream.erl` describes the protocol.
+//
+// The call's route has allowed the stream, so no rule about pids applies to its messages. A batch is judged
+// like the function's result. The reader may confirm only the batches that the bridge has written, and a
+// batch is written only while the reader's connection takes data. So at most one window waits here.
+
+import { STREAM_PROTOCOL } from "@isthmus/core/internal";
+import type { Reference } from "@isthmus/etf";
+import { VERDICT } from "../../policy/decision.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import { hasValuesWithin, isBatch } from "../../policy/stream-call.ts";
+import { contentReason } from "../../traffic/audit.ts";
+import type { OpenStream } from "../boundary/open-calls.ts";
+import { batchPassesBoundary, isProxy } from "../boundary/strict-boundary.ts";
+import type { Direction } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
+import { belongsTo, type Delivery } from "../delivery.ts";
+import type { FailedSignals } from "../failed-signals.ts";
+import { breakRelation } from "../relations/endings.ts";
+import { REFUSED, SYSTEM_LIMIT } from "../relations/reasons.ts";
+
+const WINDOW = "more than the stream's window";
+
+/**
+ * The alias of a requested stream as its reader knows it, unless it is another node's or is in use. A second
+ * use would let one function's values pass for another's.
+ */
+export function freeAlias({ direction, source }: Delivery, alias: Reference): Reference | undefined {
+  if (!isProxy(direction, alias)) return undefined;
+  const own = direction.to.direction(direction.from).translator.reference(alias);
+  const isUsed = direction.openCalls.stream(own) !== undefined || direction.from.monitors.find(own);
+  return belongsTo(source, own) && !isUsed ? own : undefined;
+}
+
+/** Decides about a batch of {@link Delivery.batchOf}, and ends its stream if it is denied. */
+export function admitBatch(
+  context: RouterContext,
+  failed: FailedSignals,
+  delivery: Delivery,
+  stream: OpenStream,
+): boolean {
+  const { source, direction, body, receiverNode } = delivery;
+  const { policy } = direction;
+  delivery.operation = OPERATION.REPLY;
+  // These values were on their way when the reader stopped.
+  if (!stream.call.isAwaited) return false;
+
+  const deny = (reason: string, answer = REFUSED): false => {
+    failed.log(delivery, reason, "stream");
+    failed.answer(delivery, answer);
+    return false;
+  };
+  const maxBytes = Math.min(context.limits.maxMessageBytes, policy.untrusted?.maxBytes ?? Infinity);
+  if (!isBatch(body.out)) return deny("the function has sent something other than a batch of values");
+  if (!hasValuesWithin(body.out, maxBytes))
+    return deny(`a value of the stream is larger than ${maxBytes} bytes`, SYSTEM_LIMIT);
+  if (policy.trusted) return true;
+
+  if (--stream.credit < 0) return deny(`the function has sent ${WINDOW}`);
+  if (!batchPassesBoundary(context, delivery, stream.call)) {
+    failed.answer(delivery, REFUSED);
+    return false;
+  }
+  const decision = policy.pid(source.peer, receiverNode)[OPERATION.REPLY]!;
+  return !decision.denies(body.found) || deny(contentReason(decision, body.found));
+}
+
+/**
+ * Decides about `{'$more', Alias, Count}`, and ends the stream of a reader that asks for too much.
+ * @returns undefined unless it goes to the process of a function's stream
+ */
+export function admitMore(context: RouterContext, delivery: Delivery): boolean | undefined {
+  const { direction, to, form } = delivery;
+  const { alias, count } = form!.more!;
+  if (!isProxy(direction, alias)) return undefined;
+  const stream = direction.openCalls.ofFunction(
+    direction.to.direction(direction.from).translator.reference(alias),
+    to,
+  );
+  if (stream === undefined) return undefined;
+
+  const monitor = direction.from.monitors.find(stream.monitor);
+  // A reader confirms batches until it has seen the end.
+  if (monitor?.call !== stream.call || monitor.state !== "active") return false;
+  if (count >= 0 && stream.credit + count <= STREAM_PROTOCOL.windowBatches) {
+    stream.credit += count;
+    delivery.isMore = true;
+    return true;
+  }
+
+  const record = {
+    ...delivery.describe(),
+    target: stream.call.mfa!,
+    reason: `the reader has asked for ${WINDOW}`,
+  };
+  context.audit.deny(record, stream.call.traffic?.name, VERDICT.DENIED, "stream");
+  stream.call.isAwaited = false;
+  breakRelation(context, monitor, SYSTEM_LIMIT);
+  return false;
+}
+
+/** Ends a stream if a reload has removed its route. A call would end by itself, but a stream need not. */
+export function endIfUnrouted(context: RouterContext, direction: Direction, stream: OpenStream): void {
+  const { policy, from } = direction;
+  const monitor = from.monitors.find(stream.monitor);
+  if (policy.trusted || monitor?.call !== stream.call) return;
+  if (policy.rpc(stream.call.mfa!, monitor.source.peer.text, monitor.target.peer.text, OPERATION.CALL))
+    return;
+
+  stream.call.isAwaited = false;
+  breakRelation(context, monitor, REFUSED);
+}
