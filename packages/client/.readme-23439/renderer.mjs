@@ -1,5 +1,0 @@
-import { serve } from "@isthmus/client";
-
-serve({
-  render: async ({ args: [page, props] }) => `${page}: ${props.items} items`,
-});
