@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
+import { fromManual } from "../support/machines.ts";
 import { root } from "../support/pages.ts";
-import { blockWith } from "../support/path-pages.ts";
 
 interface Route {
   readonly receiver: string;
@@ -17,7 +17,8 @@ interface Route {
 }
 type Labels = Readonly<Record<string, string>>;
 
-const OUR_ROUTES: readonly Route[] = parse(blockWith("operate", "# alertmanager.yml")).route.routes;
+const OUR_ROUTES: readonly Route[] = parse(fromManual("docs/reference/alerts.md", "# alertmanager.yml")).route
+  .routes;
 const OUR_ALERTS: readonly Labels[] = parse(
   readFileSync(join(root, "packages/isthmus/monitoring/alerts.yaml"), "utf8"),
 )

@@ -28,6 +28,7 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   ],
   ["A term is invalid or exceeds one of the codec's limits", /^ETF_/],
   ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
+  ["`isthmus attach` has failed, and has printed why", /^ATTACH_/],
   [
     "The other side does not speak the expected protocol. Check which program listens there",
     /^(CONTROL_\w+|(FRAME|HANDSHAKE|EPMD_REPLY)_MALFORMED|EPMD_NO_REPLY|HTTP_BODY_INVALID|TRUNK_PROTOCOL)$/,
@@ -40,6 +41,17 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
     "Your code called the library at the wrong time, for example after closing a node",
     /^(CLUSTER_STOPPED|HANDSHAKE_OUT_OF_ORDER|NODE_CLOSED|NODE_IS_SELF|PROCESS_DEAD|RAISED)$/,
   ],
+  ["Another problem with epmd", /^EPMD_(?!UNREACHABLE|NAME_TAKEN)/],
+  [
+    "Another problem in the handshake",
+    /^HANDSHAKE_(?!CLOSED|COOKIE_REJECTED|NAME_MISMATCH|NOT_ALLOWED|PEER_SPEAKS_TLS)/,
+  ],
+  ["Another problem with a trunk", /^TRUNK_(?!AUTHENTICATION|DENIED|UNREACHABLE)/],
+  ["A mirror could not start", /^MIRROR_/],
+  [
+    "Discovery or `isthmus form` could not reach a service or a node",
+    /^(CONNECT_\w+|DISCONNECT_FAILED|HTTP_\w+|LOCAL_NODE_\w+|STRATEGY_FAILED)$/,
+  ],
 ];
 
 function errors(): string {
@@ -48,8 +60,9 @@ function errors(): string {
   for (const [code, set] of errorFacts()) {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
-    if (title !== undefined) groups.get(title)!.push(code);
-    else if (facts.every(({ advice }) => advice === "No action is needed.")) harmless.push(code);
+    const isHarmless = facts.every(({ advice }) => advice === "No action is needed.");
+    if (isHarmless) harmless.push(code);
+    else if (title !== undefined) groups.get(title)!.push(code);
     else
       entries.push(
         `\`${code}\`: ${facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ")}`,
@@ -65,6 +78,9 @@ ${list(entries)}
 
 ${list(Array.from(groups, ([title, codes]) => `${title}: ${named(codes)}.`))}`;
 }
+
+/** The page only names a message whose advice is to read a field, or to check what the message already says. */
+const OBVIOUS_ADVICE = /^(Check|Compare|Fix|Follow|Read the warning|Report|See|Start|Stop|The|Upgrade)\b/;
 
 function log(): string {
   const messages = new Map<string, { levels: Set<string>; advice: string }>();
@@ -85,12 +101,19 @@ function log(): string {
     [...left].filter(
       (one) => levels.some((level) => messages.get(one)!.levels.has(level)) && left.delete(one),
     );
-  const withAdvice = (taken: readonly string[]): string =>
-    list(taken.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
+  const withAdvice = (taken: readonly string[]): string => {
+    const obvious = taken.filter((one) => OBVIOUS_ADVICE.test(messages.get(one)!.advice));
+    const others = taken.filter((one) => !obvious.includes(one));
+    const entries = list(others.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
+    return `${entries}\nFor these, start with the line's fields: ${named(obvious)}.\n`;
+  };
   return `# Log messages
 
-Every log line has a fixed message that you can alert on. The details are in its fields, usually \`code\` and \`reason\`. This page says what
-to do about errors and warnings. \`isthmus explain MESSAGE\` explains messages of any level.
+Every log line has a fixed message that you can alert on. The details are in its fields, usually \`code\` and \`reason\`. \`isthmus explain MESSAGE\`
+explains any message.
+
+A denial is logged without the message's values, and identical denials within 30 seconds become one line. If the disk is full, the bridge keeps
+running, and counts the lines that it drops.
 
 ## Errors
 
@@ -140,8 +163,8 @@ ${list(entries.sort(alphabetical))}`;
 function configuration(): string {
   const isWithin = (inner: string, outer: string): boolean =>
     inner.startsWith(outer) && /^(\[\])?\./.test(inner.slice(outer.length));
-  /** Keys that are on the page, by their name within their chapter and their description. */
-  const described = new Set<string>();
+  /** The chapter that describes a key, by the key's name and its description. */
+  const described = new Map<string, string>();
   const chapter = (facts: readonly KeyFact[], top: KeyFact, mark: string): string => {
     const keys = facts
       .filter(({ path }) => isWithin(path, top.path))
@@ -149,20 +172,25 @@ function configuration(): string {
         path: path.slice(top.path.length).replace(/^(\[\])?\.(NAME\.)?/, ""),
         description,
       }));
-    const [entries, above]: [string[], string[]] = [[], []];
+    const entries: string[] = [];
+    const above = new Map<string, string[]>();
     for (const { path, description } of keys) {
       const name = path.split(".").at(-1);
       const outer = keys.findLast((one) => isWithin(path, one.path));
       // `cookie` shows `{ home: true }`
       if (outer?.description.includes(`{ ${name}: `)) continue;
       const text = `${name} ${description}`;
-      if (mark === "##" || !described.has(text)) entries.push(`\`${path}\`: ${description}`);
-      else if (!above.some((one) => isWithin(path, one))) above.push(path);
-      described.add(text);
+      const first = described.get(text) ?? top.path;
+      // Within one chapter, the same words may be about different things, such as two certificates.
+      if (first === top.path && (mark === "##" || !described.has(text)))
+        entries.push(`\`${path}\`: ${description}`);
+      else if (![...above.values()].flat().some((one) => isWithin(path, one)))
+        above.set(first, [...(above.get(first) ?? []), path]);
+      described.set(text, first);
     }
     const parts = [`${mark} ${top.path}\n`, `${top.description}\n`];
     if (entries.length > 0) parts.push(list(entries));
-    if (above.length > 0) parts.push(`These keys are the same as for the bridge: ${named(above)}.\n`);
+    for (const [first, paths] of above) parts.push(`As under [\`${first}\`](#${first}): ${named(paths)}.\n`);
     return parts.join("\n");
   };
   const chapters = (schema: Parameters<typeof keyFacts>[0], mark: string): string => {

@@ -99,6 +99,17 @@ export function strategyKeys(): readonly KeyFact[] {
   ]);
 }
 
+/** Most strategies have an option that begins with this text, so the page has it once, at its top. */
+export const BASENAME_TEXT =
+  "The part of the node names before `@`. If you write a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
+
+/** What the page says under a strategy, in addition to its options. */
+const NOTES: Readonly<Record<string, string>> = {
+  consul:
+    "The files that Consul's variables name are read again for each request. An unusable token, certificate or key file from a variable is skipped with the log message `consul variable ignored`, but an unusable `CONSUL_CACERT` is an error.",
+  custom: "An answer may have up to 10,000 names, and a paginated `url` up to 100 pages.",
+};
+
 /** Generates the reference page. An option that several strategies share is described only once. */
 export function strategiesPage(): string {
   const list = new Intl.ListFormat("en-GB");
@@ -108,7 +119,8 @@ export function strategiesPage(): string {
     const own: string[] = [];
     const shared = new Map<string, string[]>();
     for (const option of options) {
-      const entry = `- \`${option.name}\`: ${option.description}`;
+      const text = option.description.replace(BASENAME_TEXT, "The [basename](#basenames).");
+      const entry = `- \`${option.name}\`: ${text}`;
       const first = described.get(entry);
       if (first === undefined) {
         own.push(entry);
@@ -124,14 +136,19 @@ export function strategiesPage(): string {
         ([strategy, names]) =>
           `It shares ${list.format(names.map((one) => `\`${one}\``))} with [${strategy}](#${strategy}).`,
       ),
+      NOTES[name],
     ];
     return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
   });
   return `# Options of the strategies
 
-These options go under a topology's \`config\` key. In JavaScript, the option names are in camelCase. An unknown option is an error. [Discovery](../guides/discovery.md) has examples.
+These options go under a topology's \`config\` key, as [Discovery](../guides/discovery.md) shows. In JavaScript, their names are in camelCase. An option that two strategies share is described only under the first. Any file that a strategy reads must be UTF-8 and at most 1 MiB.
 
-An option that two strategies share has the same meaning, default and alternative names in both, so it is described only under the first.
+## Basenames
+
+Most strategies find only hosts, so they also take \`node_basename\` or \`application_name\`:
+
+> ${BASENAME_TEXT}
 
 ${chapters.join("\n")}`;
 }
