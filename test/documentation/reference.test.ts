@@ -79,7 +79,7 @@ ${list(entries)}
 ${list(Array.from(groups, ([title, codes]) => `${title}: ${named(codes)}.`))}`;
 }
 
-/** The page only names a message whose advice is to read a field, or to check what the message already says. */
+/** The page only names a message whose advice is to read a field or to check the obvious. */
 const OBVIOUS_ADVICE = /^(Check|Compare|Fix|Follow|Read the warning|Report|See|Start|Stop|The|Upgrade)\b/;
 
 function log(): string {
