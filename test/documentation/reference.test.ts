@@ -206,7 +206,7 @@ a name of your choice. [Strategy options](strategies.md) have their own page. Th
 - Unknown keys are errors. Top-level keys that start with \`x-\` are ignored, so you can define YAML anchors there and merge them with \`<<: *name\`.
 - Write a list as \`[a, b]\` or with dashes. A single name or pattern needs no brackets, except under \`discovery.hosts\`. If a name really contains a space or a comma, write it as an atom: \`':"a name"'\`.
 - Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty and is not a secret. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
-- A secret can be given in [several ways](../guides/tls.md#where-secrets-go).
+- A secret can be given in [several ways](../guides/cookies.md#where-secrets-go).
 - A relative path starts from the file's folder, and \`~/\` from the home folder. This includes paths in strategy options and the program of a \`command\`, but not its arguments or a shell command.
 - The file and the files that it names must be UTF-8. It can have up to 8 MiB, 150,000 YAML tokens (2,000 to 4,000 routes), 100 levels of nesting, and 30,000 values after aliases are expanded. A certificate or secret file can have up to 1 MiB.
 
