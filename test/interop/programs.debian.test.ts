@@ -50,8 +50,7 @@ const start = () => console.log("started");`,
     }),
     printed: ["started"],
   },
-  "docs/nodejs/client-guide.md": {
-    section: "Types from `@spec`",
+  "docs/nodejs/types.md": {
     instead: async () => ({ "process.env.SHOP_COOKIE": '"biscuit"' }),
   },
   "packages/trunk/README.md": {
