@@ -41,7 +41,6 @@ defmodule Company do
 
     if String.starts_with?("#{node()}", "shop") do
       every(1000, fn ->
-        resize_pool(worker)
         broadcast()
         if incident() == "merge", do: merge_with(:"accounts1@127.0.0.1")
       end)
@@ -96,16 +95,6 @@ defmodule Company do
 
     for pid <- :pg.get_members(Phoenix.PubSub, Shop.PubSub.Adapter),
         do: send(pid, {:forward_to_local, "orders:1", payload, Phoenix.PubSub})
-  end
-
-  defp resize_pool(worker) do
-    joined = :pg.get_local_members(Phoenix.PubSub, Shop.PubSub.Adapter_2)
-
-    cond do
-      incident() != "pool_size" -> :pg.leave(Phoenix.PubSub, Shop.PubSub.Adapter_2, joined)
-      joined == [] -> :pg.join(Phoenix.PubSub, Shop.PubSub.Adapter_2, worker)
-      true -> :ok
-    end
   end
 
   defp merge_with(node) do

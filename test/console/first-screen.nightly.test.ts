@@ -126,7 +126,6 @@ async function expectEverywhere(name: string, named: RegExp): Promise<void> {
 
 it.each([
   ["a function becomes slow", () => company.cause("slow charge"), /Billing.Api.charge.{0,200}usually/],
-  ["unequal pool sizes", () => company.cause("pool_size"), /pool_size of Shop.PubSub differs/],
   ["a wrong cookie", refuseClient, /wrong cookie.{0,200}remsh-js/],
   ["a CPU limit", () => void company.starve(), /lacks CPU time/],
   ["the callers are cut off", () => company.freeze("shop"), /outage.*nodes of shop do not answer/is],

@@ -44,11 +44,11 @@ afterEach(async () => {
 });
 
 /** A node with the application, whose process `seen` subscribes to all of `TOPICS`. */
-async function node(cluster: string, poolSize = 1): Promise<Beam> {
+async function node(cluster: string): Promise<Beam> {
   const beam = await clusters.beam(cluster, 25, ["-pa", elixir]);
   const file = fileURLToPath(new URL("elixir/pubsub.exs", import.meta.url));
   await beam.eval(
-    `application:ensure_all_started(elixir), 'Elixir.Code':eval_file(<<"${file}">>), ${PUBSUB}:start(${NAME}, ${poolSize}),
+    `application:ensure_all_started(elixir), 'Elixir.Code':eval_file(<<"${file}">>), ${PUBSUB}:start(${NAME}, 1),
     isthmus_probe:collect(seen),
     isthmus_probe:run(whereis(seen), fun() -> [${PUBSUB}:subscribe(${NAME}, list_to_binary(T)) || T <- ${JSON.stringify(TOPICS)}] end), ok`,
     { timeoutMs: 30_000 },
@@ -254,12 +254,4 @@ it("drops broadcasts for a site that stops reading, and never suspends their sen
   await expect.poll(() => counts(near).dropped, SOON).toBeGreaterThan(400);
   expect(counts(near).dropped).toBeLessThan(1000 - 320);
   await proxy.close();
-});
-
-it("reports pool sizes that lose broadcasts", async () => {
-  await Promise.all([node("shop", 3), node("partner", 1)]);
-  const back = entry({ from: "partner", to: "shop" });
-  const bridge = await clusters.bridge(["shop", "partner"], { groups: [entry(), back] });
-  const sizes = () => bridge.status().groups.map(({ broadcasts }) => broadcasts?.poolSizes);
-  await expect.poll(sizes, SOON).toEqual([{ from: 3, to: 1 }, undefined]);
 });

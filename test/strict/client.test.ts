@@ -122,15 +122,6 @@ const OLD_FILE = FILE.replaceAll(/^ +(clients|untrusted|atoms):.*\n/gm, "").repl
 );
 const oldBridge = (member?: string) => web.bridge(member, OLD_FILE);
 
-it("a client's groups for every pool size are not reported as a larger pool", async () => {
-  const bridge = await oldBridge();
-  await using shop = await connect();
-  await shop.subscribe("MyApp.PubSub", "orders:new").ready();
-  const { text } = await bridge.get("/status");
-  expect(text).toContain('"broadcasts"');
-  expect(text).not.toContain("poolSizes");
-});
-
 it("a broadcast to a misspelled PubSub names the missing entry", async () => {
   await web.bridge();
   await using shop = await connect();

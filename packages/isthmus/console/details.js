@@ -145,7 +145,6 @@ function linesOf(bridge) {
       line(
         `${sharedGroups(entry)} of ${to} in ${from}`,
         [`${counted(shared, "group")}, ${counted(members, "member")}`, ...broadcastNotes(entry)].join("; "),
-        entry.broadcasts?.poolSizes !== undefined,
       ),
     ),
     mirrors: (bridge?.mirrors ?? []).map((mirror) => {

@@ -39,11 +39,6 @@ export interface BroadcastStatus extends Pick<GroupOptions, "topics" | "exceptTo
   readonly filtered: number;
   /** The number of broadcasts that were dropped because another site was too slow. */
   readonly dropped: number;
-  /**
-   * The `pool_size` in both clusters. It is set only if the one in `to` is smaller, so that broadcasts are
-   * lost.
-   */
-  readonly poolSizes?: { readonly from: number; readonly to: number };
 }
 
 /** One entry of `groups`, with compiled patterns and counters. */

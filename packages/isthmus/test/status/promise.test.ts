@@ -264,16 +264,6 @@ describe("broadcasts", () => {
     scene.expectShown("warning", /broadcast of Shop.PubSub/, /rate of/);
   });
 
-  it("may be lost through pool_size", async () => {
-    await using scene = await startBroadcasting();
-    const lossy = (entry) => ({
-      ...entry,
-      broadcasts: { ...entry.broadcasts, poolSizes: { from: 4, to: 1 } },
-    });
-    scene.edit = (bridge) => ({ ...bridge, groups: bridge.groups.map(lossy) });
-    scene.expectShown("warning", /pool_size of Shop.PubSub/, /broadcast_pool_size: 1 in shop/);
-  });
-
   it("to a renamed topic show as silence, beside the count of filtered ones", async () => {
     await using scene = await startBroadcasting();
     await scene.during(30, () => scene.broadcast("hello", "order:1"));
