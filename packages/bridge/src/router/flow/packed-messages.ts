@@ -10,6 +10,7 @@ import { type Atom, Pid } from "@isthmus/etf";
 import type { Direction } from "../cluster.ts";
 import { Delivery } from "../delivery.ts";
 import { onHeap, queueMemory } from "./queue-memory.ts";
+import { sharedCopyFor } from "./shared-copy.ts";
 import type { Budget, ChargedTask, Followers, Task } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
@@ -20,7 +21,7 @@ const RECORD = { since: 0, queued: 8, header: 16, chargedBytes: 18, size: 20, bo
 /** How many of the newest headers are tried. A sender alternates among a few, and each try costs time. */
 const RECENT_HEADERS = 16;
 /** The measured sizes of the objects. `shared` is the state of a message that goes to several nodes. */
-const OBJECT_BYTES = { block: 600, header: 450, shared: 300 };
+const OBJECT_BYTES = { block: 600, header: 450, shared: 400 };
 
 /** The members of a group who get a message on one node. */
 export interface GroupReceivers {
@@ -38,7 +39,8 @@ export interface Packing extends Pick<ChargedTask, "budget" | "onEnd"> {
 }
 
 /** What the resolve step has found out about a message, and what counts the message while it waits. */
-interface Header extends Pick<Delivery, "to" | "route" | "mirrored" | "operation" | "broadcast" | "decided"> {
+interface Header
+  extends Pick<Delivery, "to" | "route" | "mirrored" | "operation" | "broadcast" | "decided" | "shared"> {
   /** The receiver's address in the sender's cluster. */
   readonly address: Signal["to"];
   readonly op: number;
@@ -157,9 +159,11 @@ export class PackedMessages implements Followers {
       // Other messages may have the same header, and the policy must judge each of them.
       delivery.decided = header.members && new Map();
       delivery.broadcast = header.broadcast && { ...header.broadcast };
+      delivery.shared = header.members && sharedCopyFor(signal, header.members.length);
     } else {
       delivery.decided = header.decided;
       delivery.broadcast = header.broadcast;
+      delivery.shared = header.shared;
     }
     return delivery;
   }
@@ -180,7 +184,7 @@ export class PackedMessages implements Followers {
 }
 
 function headerOf(
-  { signal, to, route, mirrored, operation, broadcast, decided }: Delivery,
+  { signal, to, route, mirrored, operation, broadcast, decided, shared }: Delivery,
   { budget, onEnd, group }: Packing,
 ): Header {
   return {
@@ -193,6 +197,7 @@ function headerOf(
     operation,
     broadcast,
     decided: group?.hasOtherNodes === true ? decided : undefined,
+    shared: group?.hasOtherNodes === true ? shared : undefined,
     members: group?.members,
     budget,
     onEnd,
