@@ -76,7 +76,7 @@ async function resultsKeepTheirMeaning({ shop }: Split): Promise<void> {
   const invalid = 'Shop.Invoices.create_invoice(nil, %{title: ""})';
   const changeset = await elixir(shop, invalid);
   expect(changeset.match(/on_cast: nil/g)).toHaveLength(2);
-  expect(changeset).toContain('prepare: ["#Function<removed>"]');
+  expect(changeset).toContain("prepare: [removed_fun: 1]");
 
   // A form passes its changeset to the context again.
   const form = "Shop.Invoices.change_invoice(nil, Shop.Invoices.change_invoice(nil, nil))";

@@ -221,7 +221,7 @@ describe("a policy", () => {
     expect(await near(`{sys:suspend(${ORDERS}), sys:resume(${ORDERS})}`)).toBe("{ok,ok}");
     await near(`gen_server:cast(${ORDERS}, {note, fun() -> 1 end})`);
     // the fun may not come back
-    expect(await near(`gen_server:call(${ORDERS}, notes, infinity)`)).toBe('[<<"#Function<removed>">>]');
+    expect(await near(`gen_server:call(${ORDERS}, notes, infinity)`)).toBe("[{removed_fun,0}]");
     expect(await clusters.b.eval("[F] = gen_server:call(orders, notes), F()")).toBe("1");
     await near(`W = gen_server:call(${ORDERS}, {spawn_worker}), true = group_leader(self(), W)`);
     await until(
@@ -360,7 +360,7 @@ describe("a policy", () => {
       "[P ! {stop, {custom, fun() -> ok end}} || P <- processes(), {current_function, {isthmus_orders, worker, 0}} <- [process_info(P, current_function)]], ok",
     );
     expect(await near("receive {'DOWN', R, process, W, Why} -> Why after 5000 -> nothing end")).toBe(
-      '{custom,<<"#Function<removed>">>}',
+      "{custom,{removed_fun,0}}",
     );
   });
 

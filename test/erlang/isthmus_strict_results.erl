@@ -3,7 +3,7 @@
 -module(isthmus_strict_results).
 -export([with_funs/1, wrong_answers/2, fail/1, wrong_failures/2, watch_log/0, reports/0, log/2]).
 
-%% A term whose map keys contain funs, and strings that imitate their placeholders.
+%% A term whose map keys contain funs, and tuples that imitate their placeholders.
 -spec with_funs(integer()) -> map().
 with_funs(Seed) ->
     rand:seed(exsss, Seed),
@@ -20,9 +20,10 @@ is_right(Answer, Original) ->
     {Funs, Others} = lists:partition(fun erlang:is_function/1, leaves(Original)),
     Replaced = leaves(Answer) -- Others,
     Others -- leaves(Answer) =:= [] andalso length(Replaced) =:= length(Funs) andalso
-        lists:all(fun(<<"#Function<removed", _/binary>>) -> true; (_) -> false end, Replaced).
+        lists:all(fun(Leaf) -> is_tuple(Leaf) andalso element(1, Leaf) =:= removed_fun end, Replaced).
 
 leaves(Map) when is_map(Map) -> [{pairs, map_size(Map)} | leaves(maps:to_list(Map))];
+leaves(Tuple) when element(1, Tuple) =:= removed_fun -> [Tuple];
 leaves(Tuple) when is_tuple(Tuple) -> leaves(tuple_to_list(Tuple));
 leaves(List) when is_list(List) -> lists:flatmap(fun leaves/1, List);
 leaves(Leaf) -> [Leaf].
@@ -34,8 +35,8 @@ random_map(Depth) ->
 
 random_term(0) ->
     N = rand:uniform(6),
-    Imitation = <<"#Function<removed ", (integer_to_binary(N))/binary, ">">>,
-    pick([fun() -> N end, fun lists:sum/1, fun lists:max/1, Imitation, Imitation, <<"#Function<removed>">>, N]);
+    Imitation = {removed_fun, rand:uniform(2) - 1, N},
+    pick([fun() -> N end, fun lists:sum/1, fun lists:max/1, Imitation, Imitation, {removed_fun, 1}, N]);
 random_term(Depth) ->
     case rand:uniform(5) of
         1 -> random_map(Depth);

@@ -1,7 +1,7 @@
 // Decides which atoms we advise a user to list for an untrusted cluster. The sender chooses the atoms that
 // the log suggests, so a module of OTP is advised only if we know that its job is not to run code.
 
-import { shippedWith } from "./standard-modules.ts";
+import { shippedWith } from "../plan/standard-modules.ts";
 
 /**
  * The modules of OTP that neither evaluate nor load code, nor exist to call a function that their caller

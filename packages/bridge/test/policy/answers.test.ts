@@ -1,5 +1,5 @@
 // What becomes of failures and funs under the boundary.
-import { atom, decode, ExportFun, inspectTerm, type Term, tuple } from "@isthmus/etf";
+import { atom, decode, ExportFun, encode, inspectTerm, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it, vi } from "vitest";
 import { modulePatterns } from "../../src/plan/grants.ts";
 import { buildFailure, judgeAnswer, replaceFuns } from "../../src/policy/answers.ts";
@@ -12,7 +12,8 @@ const TERMS = {
   ecto_later: exportOf("Elixir.Ecto.Type", "empty_trimmed?"),
   ecto_other: exportOf("Elixir.Ecto.Type", "cast"),
   not_ecto: exportOf("os", "empty_trimmed?"),
-  removed: Buffer.from("#Function<removed>"),
+  removed: tuple(atom("removed_fun"), 1),
+  removed_lambda: tuple(atom("removed_fun"), 0),
   deep: Array.from({ length: MAX_SEARCHED_DEPTH }).reduce<Term>((inner) => tuple(inner), 1),
 };
 const exception = (name: string, message = "secret") =>
@@ -56,6 +57,8 @@ describe("a function's failure", () => {
     ["{bad_return_value, secret}", "{bad_return_value, []}"],
     [`{{function_clause, ${STACK}}, {gen_server, call, [pid, 1]}}`, "{function_clause, []}"],
     [`{shutdown, ${KEY_ERROR}}`, "{shutdown, []}"],
+    ["{shutdown, {won, alice, [3]}}", "{shutdown, {won, alice, [3]}}"],
+    [`{shutdown, {won, alice, [${KEY_ERROR}]}}`, "{shutdown, []}"],
     [KEY_ERROR, BUILT],
   ];
   const rex = (reason: string, label = "badrpc") => `{[alias|ref], {${label}, {'EXIT', ${reason}}}}`;
@@ -121,7 +124,7 @@ describe("a fun in an answer", () => {
 
   it("becomes a placeholder, unless it is Ecto's default or a rule allows it", () => {
     expect(reply("[ecto, export, #{a => {lambda}}, ecto_later, ecto_other | not_ecto]")).toBe(
-      shown("{ref, [ecto, removed, #{a => {removed}}, ecto_later, removed | removed]}"),
+      shown("{ref, [ecto, removed, #{a => {removed_lambda}}, ecto_later, removed | removed]}"),
     );
     expect(reply("export", { allowsFuns: () => true })).toBe(shown("{ref, export}"));
     expect(reply("ecto", { untrusted: { atoms: new Set(), structs: [], maxBytes: 1000 } })).toBe(
@@ -129,11 +132,11 @@ describe("a fun in an answer", () => {
     );
   });
 
-  const numbered = (number: number) => `<<"#Function<removed ${number}>">>`;
+  const numbered = (number: number, arity = 1) => `{removed_fun, ${arity}, ${number}}`;
 
   it("gets a placeholder of its own inside a key", () => {
     expect(reply("#{{export} => lambda, {lambda} => 2, {ecto} => 3}")).toBe(
-      shown(`{ref, #{{${numbered(1)}} => removed, {${numbered(2)}} => 2, {ecto} => 3}}`),
+      shown(`{ref, #{{${numbered(1)}} => removed_lambda, {${numbered(2, 0)}} => 2, {ecto} => 3}}`),
     );
     expect(reply("#{#{on_cast => export} => 1, #{on_cast => nil} => 2}")).toBe(
       shown(`{ref, #{#{on_cast => ${numbered(1)}} => 1, #{on_cast => nil} => 2}}`),
@@ -154,7 +157,7 @@ describe("a fun in an answer", () => {
 
     replaceFuns({ body, allowsFuns: () => false } as never);
     expect(searches.mock.calls.length).toBeLessThan(20);
-    expect(Buffer.from(body.out.take()).includes("#Function<removed 2>")).toBe(true);
+    expect(Buffer.from(body.out.take()).includes(encode(termOf(numbered(2))).subarray(1))).toBe(true);
   });
 
   it("gets the answer denied inside an untrusted cluster's key, or beside too many levels", () => {
@@ -192,10 +195,10 @@ it.each([
 });
 
 it.each([
-  ["#{on_cast => lambda, prepare => [lambda]}", "#{on_cast => nil, prepare => [removed]}"],
+  ["#{on_cast => lambda, prepare => [lambda]}", "#{on_cast => nil, prepare => [removed_lambda]}"],
   ["#{lines => [#{on_cast => not_ecto}]}", "#{lines => [#{on_cast => nil}]}"],
-  ["#{on_cast => [lambda]}", "#{on_cast => [removed]}"],
-  ["{on_cast, lambda}", "{on_cast, removed}"],
+  ["#{on_cast => [lambda]}", "#{on_cast => [removed_lambda]}"],
+  ["{on_cast, lambda}", "{on_cast, removed_lambda}"],
 ])("only a map's on_cast becomes nil in %s", (sent, expected) => {
   expect(cross(`{ref, return, ${sent}}`).arrives).toBe(shown(`{ref, return, ${expected}}`));
 });
@@ -203,5 +206,5 @@ it.each([
 it("an untrusted cluster's on_cast is like any other fun", () => {
   const body = copied(termOf("#{on_cast => lambda}", TERMS));
   replaceFuns({ body, untrusted: {}, allowsFuns: () => false });
-  expect(Buffer.from(body.out.take()).toString()).toContain("#Function<removed>");
+  expect(Buffer.from(body.out.take()).toString()).toContain("removed_fun");
 });

@@ -7,11 +7,12 @@ import {
   type Term,
   TermMap,
   TermWriter,
+  type Tuple,
   tuple,
 } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { keepKindOfCrash } from "../../src/policy/answers.ts";
-import { copied } from "./written-terms.ts";
+import { copied, termOf } from "./written-terms.ts";
 
 const pid = new Pid(atom("a1@h"), 90, 0, 5);
 const stack = [
@@ -26,9 +27,9 @@ function written(term: Term): Buffer {
   return out.take();
 }
 
-function cleaned(term: Term): Buffer {
+function cleaned(term: Term, hasUntrustedEnd = false): Buffer {
   const copy = copied(term);
-  keepKindOfCrash(copy, false);
+  keepKindOfCrash(copy, { untrusted: undefined, hasUntrustedEnd });
   return copy.out.take();
 }
 
@@ -66,6 +67,43 @@ describe("the reason of a crash", () => {
       tuple(new Reference(atom("a1@h"), 5, [1, 2, 3]), atom("return"), stack),
     ])
       expect(cleaned(reason), inspectTerm(reason)).toEqual(written(reason));
+  });
+
+  it.each([
+    ["{shutdown, {won, alice, [3, 5]}}", "shutdown"],
+    ["{shutdown, {error, validation, [{name, blank}]}}", "shutdown"],
+    ["{shutdown, [#{last => {'Elixir.Shop.Game', move, \"e4\"}}]}", "shutdown"],
+    ["{shutdown, {score, alice, 3, 5}}", "shutdown"],
+    ["{badge_expired, 7}", "badge_expired"],
+  ])("is not seen in %s, unless a cluster is untrusted", (text, kind) => {
+    expect(cleaned(termOf(text))).toEqual(written(termOf(text)));
+    expect(cleaned(termOf(text), true)).toEqual(written(tuple(atom(kind), [])));
+  });
+
+  it.each([
+    ...[
+      "gen_server",
+      "gen_statem",
+      "ets",
+      "ssl_gen_statem",
+      "'Elixir.GenServer'",
+      "'Elixir.Task.Supervised'",
+    ].map((module) => `{shutdown, {timeout, {${module}, call, [secret]}}}`),
+    "{shutdown, {oops, [{vault, open, [secret], []}]}}",
+    "{shutdown, {oops, [{vault, open, 1, [{line, 7}]}]}}",
+    "{shutdown, {badkey, card, [secret]}}",
+    "{shutdown, {bad_return, {vault, init, [secret]}}}",
+    "{shutdown, [{card, visa, [secret]}, {badmatch, 1}]}",
+    "{shutdown, {failed_to_start_child, vault, [secret]}}",
+    "{shutdown, {won, alice, [{gen_server, call, [secret]}]}}",
+    "{shutdown, {won, alice, [3]}, secret}",
+    "{timeout, {vault, open, [secret]}}",
+    ..."bad_card bad_info badmatch badarg badrecord badstruct badbool badcall badrpc"
+      .split(" ")
+      .map((tag) => `{${tag}, secret}`),
+  ])("is seen in %s", (text) => {
+    const [kind] = termOf(text) as Tuple;
+    expect(cleaned(termOf(text))).toEqual(written(tuple(kind!, [])));
   });
 
   it("is searched within a limit", () => {

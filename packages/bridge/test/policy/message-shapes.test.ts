@@ -6,6 +6,7 @@ import { rexCall, spawnedCall } from "../../src/policy/call-shape.ts";
 import {
   countsChildren,
   isDangerous,
+  isDangerousPayload,
   isSocketMessage,
   replyAddress,
 } from "../../src/policy/dangerous-requests.ts";
@@ -24,6 +25,7 @@ const WRAPPERS = {
   event: (request: string) => `{pid, from, ${request}}`,
   forged: (request: string) => `{pid, {a, b}, ${request}}`,
 };
+const CALL = "call";
 const GEN = "call cast";
 const PLAIN = "call pair event forged";
 const ALL = "call cast pair event forged";
@@ -31,7 +33,7 @@ const ALL = "call cast pair event forged";
 /** The requests that OTP's and Elixir's servers act on, and the wrappers in which each of them does that. */
 const REQUESTS: [wrappers: string, requests: string[]][] = [
   [
-    GEN,
+    CALL,
     [
       "{start_child, a}",
       "{terminate_child, a}",
@@ -40,30 +42,22 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
       "{which_child, a}",
     ],
   ],
-  [GEN, ["{get_childspec, a}", "which_children", "{start_task, a, b, c}"]],
+  [CALL, ["{get_childspec, a}", "which_children", "{start_task, a, b, c}"]],
   [PLAIN, ["{add_handler, a, b}", "{add_sup_handler, a, b, c}", "{delete_handler, a, b}"]],
   [PLAIN, ["{swap_handler, a, b, c, d}", "{swap_sup_handler, a, b, c, d, e}"]],
   ["forged", ["{sync_notify, a}", "{call, a, b}", "which_handlers", "get_modules", "stop"]],
-  [
-    GEN,
-    [
-      "{get, export}",
-      "{update, lambda}",
-      "{get_and_update, {m, f, []}}",
-      "{cast, export}",
-      "{registrar, lambda}",
-    ],
-  ],
+  [GEN, ["{get, export}", "{update, lambda}", "{get_and_update, {m, f, []}}", "{cast, export}"]],
   [
     ALL,
     ["{apply, m, f, []}", "{call, m, f, [1], pid}", "{block_call, m, f, [], pid}", "{cast, m, f, [], pid}"],
   ],
   [PLAIN, ["{sbcast, a, b}", "{send, rex, a}", "{send, {rex, 'n@h'}, a}", "{apply_interval, a, b, c, d}"]],
-  [GEN, ["{call, m, f, []}", "{cast, m, f, []}", "{spawn, m, f, [], pid}", "{spawn_link, pid, m, f, []}"]],
-  [GEN, ["{spawn_opt, m, f, [], a, b, c}", "{apply_interval, a}", "{apply_repeatedly, a}"]],
-  [ALL, ["{apply_once, a}"]],
+  [GEN, ["{call, m, f, []}", "{cast, m, f, []}"]],
+  [CALL, ["{registrar, lambda}", "{spawn, m, f, [], pid}", "{spawn_link, pid, m, f, []}"]],
+  [CALL, ["{spawn_opt, m, f, [], a, b, c}", "{apply_interval, a}", "{apply_repeatedly, a}"]],
+  [PLAIN, ["{apply_once, a}"]],
   [
-    GEN,
+    CALL,
     [
       "{load_application, a}",
       "{unload_application, a}",
@@ -72,7 +66,7 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
     ],
   ],
   [
-    GEN,
+    CALL,
     [
       "{permit_application, a, b}",
       "{change_application_data, a, b}",
@@ -81,7 +75,7 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
     ],
   ],
   [
-    GEN,
+    CALL,
     [
       "{check_install_release, a, b}",
       "{reboot_old_release, a, b}",
@@ -89,8 +83,8 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
       "{install_file, a, b}",
     ],
   ],
-  [GEN, ["{install_release, a, b, c}", "{add_handler, a, b, c}", "{change_config, a, b, c}"]],
-  [GEN, ["{get_cookie, a}", "{set_our_cookie, a}", "{set_cookie, a, b}", "get_our_cookie"]],
+  [CALL, ["{install_release, a, b, c}", "{add_handler, a, b, c}", "{change_config, a, b, c}"]],
+  [CALL, ["{get_cookie, a}", "{set_our_cookie, a}", "{set_cookie, a, b}", "get_our_cookie"]],
   // An application's own requests with the same names.
   [
     "",
@@ -108,17 +102,28 @@ const REQUESTS: [wrappers: string, requests: string[]][] = [
 
 it("a forged caller is dangerous even without the form, but a real one is not", () => {
   const verdicts = ["{rex, '$gen_cast'}", "a", "from"].map((from) =>
-    isDangerous(written(`{'$gen_other', ${from}, a}`)),
+    isDangerous(written(`{'$gen_other', ${from}, a}`), false),
   );
   expect(verdicts).toEqual([true, true, false]);
 });
 
 it.each(REQUESTS)("in the wrappers '%s', these requests count as spawn: %j", (wrappers, requests) => {
   for (const request of requests) {
-    const spawning = Object.keys(WRAPPERS).filter((name) => isDangerous(written(WRAPPERS[name](request))));
+    const spawning = Object.keys(WRAPPERS).filter((name) =>
+      isDangerous(written(WRAPPERS[name](request)), false),
+    );
     expect(spawning.join(" "), request).toBe(wrappers);
   }
 });
+
+it.each(["{delete_child, 7}", "{load_application, a}", "which_children", "{apply_once, a}"])(
+  "the cast %s counts as spawn from or to an untrusted cluster, also in a broadcast",
+  (request) => {
+    const cast = written(WRAPPERS.cast(request));
+    expect([isDangerous(cast, true), isDangerousPayload(cast, 0, true)]).toEqual([true, true]);
+    expect([isDangerous(cast, false), isDangerousPayload(cast, 0, false)]).toEqual([false, false]);
+  },
+);
 
 // A subscriber is never one of OTP's own servers, so less is dangerous in the payload of a broadcast.
 it.each([

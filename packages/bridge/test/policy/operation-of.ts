@@ -5,6 +5,6 @@ import { OPERATIONS } from "../../src/policy/operation.ts";
 
 /** The operation that a rule or an entry must allow for a message. */
 export function operationOf(out: TermWriter, receiver: Receiver = "process"): string {
-  const dangerous = receiver === "subscriber" ? isDangerousPayload(out, 0) : isDangerous(out);
+  const dangerous = receiver === "subscriber" ? isDangerousPayload(out, 0, false) : isDangerous(out, false);
   return dangerous ? "spawn" : OPERATIONS[readForm(out, receiver).operation]!;
 }

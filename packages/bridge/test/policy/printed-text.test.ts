@@ -4,6 +4,7 @@ import { isUtf8 } from "node:buffer";
 import { atom, decode, encode, type Term } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import { RandomBytes } from "../../../../test/support/random-bytes.ts";
+import type { Untrusted } from "../../src/plan/untrusted-clusters.ts";
 import { compileUntrusted } from "../../src/plan/untrusted-clusters.ts";
 import { buildFailure, judgeAnswer, keepKindOfCrash } from "../../src/policy/answers.ts";
 import { ANY_TARGET, CopiedTerm } from "../../src/router/copied-term.ts";
@@ -32,6 +33,11 @@ function judge(body: CopiedTerm, facts: object = {}) {
   buildFailure(answer);
   return judgeAnswer(answer);
 }
+
+const endsOf = (isUntrusted: boolean) => ({
+  untrusted: isUntrusted ? ({} as Untrusted) : undefined,
+  hasUntrustedEnd: isUntrusted,
+});
 
 function cross(sent: Term, facts: object = {}): Term {
   const body = copied(sent);
@@ -79,7 +85,7 @@ it("a worker's stack that is no binary is left out", () => {
 it.each([1, 256, -1, 2 ** 40])("an exit with a stack trace whose arity is %d counts as a crash", (arity) => {
   const reason = `{ok, [{ok, ok, ${arity}, [{file, raw}]}]}`;
   const ofServer = copied(termOf(reason, { raw: RAW }));
-  keepKindOfCrash(ofServer, true);
+  keepKindOfCrash(ofServer, endsOf(true));
   expect(ofServer.out.take()).toEqual(copied(termOf("{ok, []}")).out.take());
 
   const ofFunction = termOf(`{ref, exit, ${reason}}`, { raw: RAW });
@@ -97,7 +103,7 @@ it.each([
   for (const integer of [503, -1, 2 ** 40]) {
     const reason = `{ok, {ok, error, ${integer}, ${last}}}`;
     const body = copied(termOf(reason));
-    keepKindOfCrash(body, true);
+    keepKindOfCrash(body, endsOf(true));
     expect(body.out.take()).toEqual(copied(termOf(stays ? reason : "{ok, []}")).out.take());
   }
 });
@@ -105,7 +111,7 @@ it.each([
 describe("a server's exit reason", () => {
   const cleaned = (text: string, isUntrusted: boolean): Buffer => {
     const body = copied(termOf(text, { raw: RAW }));
-    keepKindOfCrash(body, isUntrusted);
+    keepKindOfCrash(body, endsOf(isUntrusted));
     return body.out.take();
   };
   const written = (text: string): Buffer => copied(termOf(text, { raw: RAW })).out.take();

@@ -76,7 +76,7 @@ it("every client gets an event without its funs and its error_info", async () =>
   const seen = [await listen(client), await listen(await scene.client())];
   const frame = tuple(atom("m"), atom("f"), 1, [tuple(atom("error_info"), 1)]);
   pubSub.broadcast("orders:1", [new ExportFun(atom("os"), atom("cmd"), 1), [frame]]);
-  await expect.poll(() => seen).toEqual(Array(2).fill([["#Function<removed>", [["m", "f", 1, []]]]]));
+  await expect.poll(() => seen).toEqual(Array(2).fill([[["removed_fun", 1], [["m", "f", 1, []]]]]));
 });
 
 it.each([
