@@ -2,12 +2,9 @@
 // through nginx. The CPU time of all processes counts. README.md says how to get the libraries.
 //
 //   ERL_LIBS=FOLDER UNDICI=FOLDER node bench/http.mjs [--only Elixir,Node.js] [--rounds 3] [--ms 1000]
-import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { createServer } from "node:net";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bridge, cluster, cpuOf, folder, HOST, need, options, print, start, turns } from "./measure.mjs";
+import { elixir, startNginx } from "./http-rig.mjs";
+import { bridge, cluster, cpuOf, need, options, print, start, turns } from "./measure.mjs";
 import { spread, table } from "./table.mjs";
 
 const LOADS = {
@@ -24,9 +21,8 @@ if (!process.env.ERL_LIBS || !process.env.UNDICI) {
   process.exit(1);
 }
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
-const server = await elixir("b", "server");
-const proxyPort = await freePort();
-const nginx = await startNginx(proxyPort, server.first);
+const server = await elixir("b", [file("http.exs"), "server"]);
+const nginx = await startNginx(server.first);
 const clusters = { a: cluster("a", "bridge", []), b: cluster("b", "bridge") };
 const routes = ["small", "rows", "dated"].map((name) => ({
   from: "a",
@@ -37,11 +33,11 @@ const routes = ["small", "rows", "dated"].map((name) => ({
 const middle = await bridge("bridge", { clusters, routes });
 const ways = [
   { target: server.first, pids: [] },
-  { target: proxyPort, pids: [nginx.pid] },
+  { target: nginx.port, pids: [nginx.pid] },
   { target: clusters.a.node, pids: [middle.pid] },
 ];
 const CALLERS = {
-  Elixir: () => elixir("a", "caller"),
+  Elixir: () => elixir("a", [file("http.exs"), "caller"]),
   "Node.js": () =>
     start(0, "= ", process.execPath, [file("peers/http-caller.mjs"), clusters.a.node, clusters.a.cookie]),
 };
@@ -68,44 +64,3 @@ print(
     rows,
   ),
 );
-
-function elixir(id, role) {
-  const erl =
-    "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}";
-  return start(0, "= ", "elixir", [
-    "--name",
-    `${id}1@${HOST}`,
-    "--cookie",
-    `cookie_${id}`,
-    "--erl",
-    erl,
-    file("http.exs"),
-    role,
-  ]);
-}
-
-async function freePort() {
-  const listener = createServer().listen(0, HOST);
-  await once(listener, "listening");
-  const { port } = listener.address();
-  await once(listener.close(), "close");
-  return port;
-}
-
-/** Connections are kept alive on both sides, as they are for the bridge. */
-function startNginx(port, upstream) {
-  const config = join(folder, "nginx.conf");
-  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-    (name) => `${name}_temp_path ${folder};`,
-  );
-  writeFileSync(
-    config,
-    `daemon off; master_process off; pid ${folder}/nginx.pid; events {}
-    http {
-      access_log off; keepalive_requests 1000000; keepalive_timeout 600; ${temporary.join(" ")}
-      upstream shop { server ${HOST}:${upstream}; keepalive 64; keepalive_requests 1000000; }
-      server { listen ${HOST}:${port}; location / { proxy_pass http://shop; proxy_http_version 1.1; proxy_set_header Connection ""; } }
-    }`,
-  );
-  return start(1, "= ", "sh", ["-c", 'echo "= ready"; exec nginx -e stderr -c "$0"', config]);
-}
