@@ -14,6 +14,8 @@ export const EXCLUDED = -1;
 export interface NodeRanking {
   /** @param mfa the called function. Without it, every node gets the bit `FUNCTION`. */
   rank(node: Atom, mfa?: string): number;
+  /** Whether the bridge has only just begun to dial the nodes. */
+  readonly isStarting?: boolean;
 }
 
 /** Whether the policy lets the current caller use a target on a node. */

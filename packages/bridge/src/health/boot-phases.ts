@@ -25,7 +25,8 @@ export type BootPhase = "starting" | "started" | "stopping";
 interface Polled {
   readonly watcher: NodeWatcher;
   readonly poll: Poll;
-  phase: BootPhase;
+  /** Undefined until the node has answered. */
+  phase: BootPhase | undefined;
 }
 
 /** Tracks which nodes of one cluster are starting or stopping. */
@@ -41,7 +42,14 @@ export class BootPhases {
 
   /** Nodes that are not polled, such as non-BEAM nodes and other bridges, count as started. */
   of(node: Atom): BootPhase {
-    return this.#polled.get(node)?.phase ?? "started";
+    const polled = this.#polled.get(node);
+    return polled === undefined ? "started" : (polled.phase ?? "starting");
+  }
+
+  /** Whether a node has yet to give its first answer. */
+  isAsking(node: Atom): boolean {
+    const polled = this.#polled.get(node);
+    return polled !== undefined && polled.phase === undefined;
   }
 
   /** Starts polling a node, unless it is polled already. */
@@ -62,7 +70,7 @@ export class BootPhases {
       }
       if (polled.phase !== before) this.#onChange();
     };
-    const polled: Polled = { watcher, poll, phase: "starting" };
+    const polled: Polled = { watcher, poll, phase: undefined };
     this.#polled.set(peer, polled);
     void poll();
   }
