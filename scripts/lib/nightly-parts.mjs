@@ -14,7 +14,7 @@ export const NIGHTLY_PARTS = {
   deploy: /^test\/(deploy|releases|runtimes)\//,
   faults: /^test\/(faults|fairness|pool|trunk)\//,
   discovery: /^test\/(discovery|formation|applications|uptime)\//,
-  boundary: /^test\/(attacks|interop|strict)\//,
+  boundary: /^test\/(attacks|interop|streams|strict)\//,
   machines: /^test\/machines\//,
   rest: /^/,
 };

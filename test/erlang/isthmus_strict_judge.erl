@@ -2,7 +2,7 @@
 %% The bridge exports the name `server', the group `team', the function `exported/1' and the topic "allowed", each with
 %% the struct `Listed'.
 -module(isthmus_strict_judge).
--export([start/1, exported/1, private/1, report/0]).
+-export([start/1, exported/1, private/1, streamed/4, report/0]).
 
 -define(PUBSUB, 'Elixir.Phoenix.PubSub').
 -define(WORKER, 'Elixir.App.PubSub.Adapter').
@@ -10,6 +10,7 @@
 %% @param Attacker the address of a server in the other cluster, which `caller' calls again and again
 -spec start({atom(), node()}) -> ok.
 start(Attacker) ->
+    replace_stream_helper(),
     register(verdicts, spawn(fun() -> verdicts(#{}, []) end)),
     Hidden = spawn(fun() -> process_flag(trap_exit, true), verdicts ! {alias, alias()}, each(fun hidden/1) end),
     register(hidden, Hidden),
@@ -27,6 +28,22 @@ exported(Argument) -> verdict(function, plain(Argument, listed), Argument).
 
 -spec private(term()) -> ok.
 private(Argument) -> verdict(private, false, Argument).
+
+%% Stands for `isthmus_stream:run/4'. The function gives its own verdict.
+-spec streamed(term(), module(), atom(), [term()]) -> term().
+streamed(Alias, M, F, Args) ->
+    IsCall = process_info(self(), initial_call) =:= {initial_call, {erpc, execute_call, 4}},
+    IsExported = {M, F} =:= {?MODULE, exported},
+    verdict(stream, IsCall andalso IsExported andalso is_reference(Alias) andalso is_foreign(Alias), {Alias, M, F}),
+    apply(M, F, Args).
+
+replace_stream_helper() ->
+    Source = ["-module(isthmus_stream).", "-export([run/4, open/4]).",
+              "run(Alias, M, F, Args) -> isthmus_strict_judge:streamed(Alias, M, F, Args).",
+              "open(Alias, _, _, _) -> isthmus_strict_judge:private(Alias)."],
+    Forms = [element(2, erl_parse:parse_form(element(2, erl_scan:string(Line)))) || Line <- Source],
+    {ok, Module, Code} = compile:forms(Forms),
+    {module, _} = code:load_binary(Module, "", Code).
 
 %% How many allowed signals of each kind have arrived, and everything that should not have.
 -spec report() -> {[{atom(), pos_integer()}], [term()]}.

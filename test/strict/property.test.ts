@@ -28,6 +28,7 @@ const SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const ROUND = 40;
 const WORKER = "Elixir.App.PubSub.Adapter";
 const RESULTS = "isthmus_strict_results";
+const MONITOR = list([atom("monitor")]);
 const structs = ["Listed"];
 
 /** The pids and references of the judged cluster that the attacker has been given. */
@@ -129,16 +130,22 @@ function attack(peer: RawPeer, random: RandomTerms, known: Known): void {
     name("exported", "exported", "private"),
     list([value()]),
   ];
+  const stream = (): Buffer[] => [
+    atom("isthmus_stream"),
+    name("run", "run", "run", "open"),
+    list([one(reference, own, pid), ...(random.once(8) ? stream() : mfa())]),
+  ];
+  const called = (): Buffer[] => (random.once(3) ? stream() : mfa());
   const target = (): Buffer => random.pick([known.hidden, known.member, known.caller]);
   const toName = (to: string): Buffer => tuple(int(6), me, atom(""), atom(to));
-  const spawn = (module: string, name: string, arity: number): Buffer =>
+  const spawn = (module: string, name: string, arity: number, options?: Buffer): Buffer =>
     tuple(
       int(29),
       own(),
       me,
       pid(),
       tuple(atom(module), atom(name), int(arity)),
-      random.pick([NIL, list([atom("link")]), list([atom("monitor")])]),
+      options ?? random.pick([NIL, list([atom("link")]), MONITOR]),
     );
 
   const [control, body] = random.pick<() => [Buffer, Buffer?]>([
@@ -152,17 +159,18 @@ function attack(peer: RawPeer, random: RandomTerms, known: Known): void {
       random.once(4) ? [tuple(int(33), me, known.open), one(answer, message)] : [toName("server"), call()],
     () => [
       toName("rex"),
-      tuple(atom("$gen_call"), from(), tuple(name("call", "block_call"), ...mfa(), pid())),
+      tuple(atom("$gen_call"), from(), tuple(name("call", "block_call"), ...called(), pid())),
     ],
     () => [
       toName("rex"),
       tuple(
         one(pid, () => atom("$gen_cast")),
-        tuple(name("call", "cast"), ...mfa(), pid()),
+        tuple(name("call", "cast"), ...called(), pid()),
       ),
     ],
-    () => [spawn("erpc", "execute_call", 4), list([reference(), ...mfa()])],
-    () => [spawn("erpc", "execute_cast", 3), list(mfa())],
+    () => [spawn("erpc", "execute_call", 4), list([reference(), ...called()])],
+    () => [spawn("erpc", "execute_call", 4, MONITOR), list([own(), ...stream()])],
+    () => [spawn("erpc", "execute_cast", 3), list(called())],
     () => [spawn("isthmus_strict_judge", random.pick(["exported", "private"]), 1), list([value()])],
     () => [tuple(int(random.pick([1, 7])), me, target())], // a link or a new group leader
     () => [tuple(int(19), me, random.pick([known.hidden, atom("hidden")]), own())],
@@ -250,7 +258,7 @@ it.each(availableRows([[25], [29]]))(
     await judge.eval("{Counts, Wrong} = isthmus_strict_judge:report(), ok");
     expect(await judge.eval("Wrong")).toBe("[]");
     expect(await judge.eval("[Kind || {Kind, Count} <- Counts, Count > 20]")).toBe(
-      "[answer,broadcast,call,cast,down,function]",
+      "[answer,broadcast,call,cast,down,function,stream]",
     );
   },
 );

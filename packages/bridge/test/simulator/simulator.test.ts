@@ -22,6 +22,11 @@ it("histories in which no rule opens pids keep the guarantees", { timeout: 7_200
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--closed"), count);
 });
 
+it("a stream's reader gets a prefix, and then the true end or an error", { timeout: 7_200_000 }, async () => {
+  const count = Math.max(20, Math.floor(histories / 4));
+  expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--streams", "--closed"), count);
+});
+
 it("histories of a pool keep its promises", { tags: ["long"], timeout: 7_200_000 }, async () => {
   const count = Math.max(25, Math.floor(histories / 40));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--pool"), count);

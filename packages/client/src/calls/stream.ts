@@ -7,7 +7,6 @@ import { type Atom, atom, type Pid, type Reference, type Term, Tuple, tuple } fr
 import { isBytes } from "@isthmus/etf/internal";
 import { IsthmusError } from "@isthmus/wire";
 import { onAbort, TIMED_OUT, within } from "@isthmus/wire/internal";
-import { withCheckedTimeout } from "../options.ts";
 import type { Request, Requests } from "./requests.ts";
 
 /** A batch can last a slow reader for minutes, so a reader that takes values also says so this often. */
@@ -48,8 +47,7 @@ export class StreamReader {
   #confirmedAt = performance.now();
 
   constructor(requests: Requests, request: FunctionRequest, options: CallOptions) {
-    const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = withCheckedTimeout(options);
-    requests.connections.checkOpen();
+    const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;
     this.#node = requests.connections.node;
     this.#what = `${request.module}.${request.operation}`;
     this.#timeoutMs = timeoutMs;
