@@ -3,6 +3,7 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bridge } from "@isthmus/bridge";
+import { atom, type Pid, tuple } from "@isthmus/etf";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { Client } from "../../packages/client/src/index.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
@@ -258,6 +259,33 @@ describe.each([
     const values = Array.from({ length: 100 }, (_, at) => at + 2);
     expect(await read(tokens, 100)).toEqual({ values });
     await expectClosedOnce(id);
+  });
+
+  it("a client that asks for more without reading loses its stream", async () => {
+    const id = ++lastId;
+    const client = await scene.client(`a_${ofClient}`, ofClient);
+    const node = `a_${ofClient}@127.0.0.1`;
+    const alias = client.node.spawn({ onMessage: () => undefined }).alias();
+    const args = [alias, atom("Elixir.Billing.Api"), atom("chunks"), [id, 60_000, 60_000]];
+    const sender = await new Promise<Pid>((onSpawn) => {
+      client.node.processes.erpc
+        .call(node, "isthmus_stream", "run", args, { ...LONG, onSpawn })
+        .catch(String);
+    });
+    await expect.poll(() => count(id, "made")).toBeGreaterThan(16);
+    client.node.connection(atom(node))!.pause();
+
+    // It confirms more batches whenever the source has gone on. The operating system takes the first ones.
+    for (let made = 0; (await count(id, "closed")) === 0; ) {
+      const before = made;
+      made = await count(id, "made");
+      expect(made).toBeLessThan(1000);
+      if (made > before) client.node.send(sender, tuple(atom("$more"), alias, 4));
+    }
+    expect(scene.warnings.map(({ reason }) => reason)).toContain(
+      "the reader has asked for more than the stream's window",
+    );
+    client.node.connection(atom(node))!.resume();
   });
 
   it("a lost bridge raises in its readers, and ends their sources", async () => {

@@ -65,12 +65,12 @@ export class StreamWorld extends World {
     const id = this.#streams.length;
     const stream: Stream = {
       label: `stream ${id}`,
-      batches: random.pick([0, 1, 5, 40]),
+      batches: random.pick([0, 1, 5, 40, 40, 40]),
       reader,
       received: 0,
     };
     this.#streams.push(stream);
-    const haltsAt = random.chance(0.3) ? random.int(0, stream.batches) : Infinity;
+    const haltsAt = random.chance(0.4) ? random.int(0, 20) : Infinity;
     const end = (how: string): void => {
       if (stream.end !== undefined) return;
       stream.end = how;
