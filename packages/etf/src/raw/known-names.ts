@@ -6,6 +6,8 @@ export const NAME = Object.freeze({ ATOM: 0, FUNCTION: 1 });
 type NameKind = (typeof NAME)[keyof typeof NAME];
 
 const FIRST_SLOTS = 256;
+/** Multiplying by an odd number maps the slots onto each other. */
+const SCATTER = 0x9e3779b1;
 /**
  * A scratch buffer for the key that identifies a function. The key contains hashes of the module name and the
  * function name, because the names themselves may be long or may be atom cache references.
@@ -23,10 +25,18 @@ export class KnownNames {
   readonly atoms: NameSet;
   readonly functions: NameSet;
 
-  /** @param charge called for each new name. When it throws, the name is neither recorded nor written. */
-  constructor(charge: (kind: NameKind) => void) {
+  /**
+   * @param charge called for each new name. When it throws, the name is neither recorded nor written. When it
+   * returns false, the name is written, but stays new.
+   */
+  constructor(charge: (kind: NameKind) => unknown = () => true) {
     this.atoms = new NameSet(() => charge(NAME.ATOM));
     this.functions = new NameSet(() => charge(NAME.FUNCTION));
+  }
+
+  /** The set for one kind of name. */
+  of(kind: NameKind): NameSet {
+    return kind === NAME.ATOM ? this.atoms : this.functions;
   }
 
   /** Records an atom. A new atom counts against the sender's limit. */
@@ -55,14 +65,36 @@ export class KnownNames {
 
 /** A hash set of atoms or of functions. Each name is stored as a 64-bit hash, in two 32-bit words. */
 class NameSet {
-  readonly #charge: () => void;
+  readonly #charge: () => unknown;
   #slots = new Int32Array(FIRST_SLOTS * 2);
   /** Shifting a hash's first word right by this many bits gives its slot. */
   #shift = 32 - Math.log2(FIRST_SLOTS);
   #count = 0;
 
-  constructor(charge: () => void) {
+  constructor(charge: () => unknown) {
     this.#charge = charge;
+  }
+
+  get size(): number {
+    return this.#count;
+  }
+
+  /** Records the names of `other` without charging for them. @returns how many of them were new */
+  adopt(other: NameSet): number {
+    const before = this.#count;
+    other.#forEach((a, b) => {
+      if (!this.#has(a, b)) this.#add(a, b);
+    });
+    return this.#count - before;
+  }
+
+  /** Sees each name of `other` as if it stood in a term. */
+  seeAll(other: NameSet): void {
+    other.#forEach((a, b) => {
+      HASH[0] = a;
+      HASH[1] = b;
+      this.#find(a, b);
+    });
   }
 
   /**
@@ -87,8 +119,26 @@ class NameSet {
   }
 
   #find(a: number, b: number): void {
-    if (this.#slots[this.#slotOf(a, b) + 1] !== 0) return;
-    this.#charge();
+    if (!this.#has(a, b) && this.#charge() !== false) this.#add(a, b);
+  }
+
+  #has(a: number, b: number): boolean {
+    return this.#slots[this.#slotOf(a, b) + 1] !== 0;
+  }
+
+  /**
+   * Visits the slots in a scattered order. In their own order, the hashes would ascend, and pile up at the
+   * start of a smaller set.
+   */
+  #forEach(visit: (a: number, b: number) => void): void {
+    const slots = this.#slots;
+    for (let i = 0; i < slots.length; i += 2) {
+      const slot = Math.imul(i, SCATTER) & (slots.length - 1);
+      if (slots[slot + 1] !== 0) visit(slots[slot] as number, slots[slot + 1] as number);
+    }
+  }
+
+  #add(a: number, b: number): void {
     if (++this.#count * 16 > this.#slots.length * 7) {
       const slots = this.#slots;
       this.#slots = new Int32Array(slots.length * 2);
