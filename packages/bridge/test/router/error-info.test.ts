@@ -19,8 +19,8 @@ const INFO = "#{module => os}";
 const ENTRY = `{m, f, 1, [{error_info, ${INFO}}]}`;
 
 describe("error_info", () => {
-  it("is removed from whatever could be an entry of a stack trace, and from nothing else", async () => {
-    await using two = await startTwoClusters();
+  it("is removed from whatever could be an entry of a stack trace, if the receiver is untrusted", async () => {
+    await using two = await startTwoClusters({ untrusted: { shop: { atoms: ["give"] } } });
     for (const [sent, arrives = sent] of [
       [
         `[{m, f, 1, [{line, 3}, {error_info, ${INFO}}, {file, "a"}]}]`,
@@ -55,8 +55,8 @@ describe("error_info", () => {
     expect(equals(echo!, [large, parseTerm("{m, f, 1, []}"), pid, large])).toBe(true);
   });
 
-  it("is removed from an exit reason", async () => {
-    await using two = await startTwoClusters();
+  it("is removed from an exit reason for an untrusted cluster", async () => {
+    await using two = await startTwoClusters({ untrusted: { shop: {} } });
     const ended = down(two.shop1.spawn(), ORDERS);
     await two.settled();
     two.orders.exit(parseTerm(`{oops, [{1, 2, 3, [{error_info, ${INFO}}]}]}`));
