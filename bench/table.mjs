@@ -7,11 +7,15 @@ import { cpus } from "node:os";
 /** Formats values as "median (lowest–highest)", or as a dash if they were not measured. */
 export function spread(values) {
   if (!values.every(Number.isFinite)) return "–";
+  const [low, middle, high] = [Math.min(...values), median(values), Math.max(...values)].map(digits);
+  return low === high ? middle : `${middle} (${low}–${high})`;
+}
+
+/** @param {number[]} values @returns {number} */
+export function median(values) {
   const sorted = values.toSorted((one, other) => one - other);
   const half = sorted.length >> 1;
-  const median = (sorted[half] + sorted.at(-1 - half)) / 2;
-  const [low, middle, high] = [sorted[0], median, sorted.at(-1)].map(digits);
-  return low === high ? middle : `${middle} (${low}–${high})`;
+  return (sorted[half] + sorted.at(-1 - half)) / 2;
 }
 
 /** Formats a number with about three significant digits. */
