@@ -91,3 +91,10 @@ export function readMagnitude(
   const value = BigInt(`0x${textOf(digits, "hex")}`);
   return negative ? -value : value;
 }
+
+/** Reads a 64-bit float, big-endian. */
+export function readFloat(bytes: Buffer, at: number): number {
+  scratch.setInt32(0, readI32(bytes, at));
+  scratch.setInt32(4, readI32(bytes, at + 4));
+  return scratch.getFloat64(0);
+}

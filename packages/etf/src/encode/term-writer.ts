@@ -100,6 +100,8 @@ const MAX_VIEWED_BYTES = 64 * 1024;
 const LOOP_BINARY_BYTES = 10;
 /** ASCII strings up to this length are written by a loop. */
 const LOOP_STRING_LENGTH = 32;
+/** Up to this length, reserving three bytes for each character is cheaper than measuring a string first. */
+const UNMEASURED_STRING_LENGTH = 512;
 
 const NO_WORDS = new DataView(new ArrayBuffer(0));
 
@@ -668,11 +670,11 @@ export class TermWriter {
     let at = this.position;
     for (; index < length; index++) {
       const item = items[index] as Term;
-      const a = item === true ? ATOM_TRUE : item === false ? ATOM_FALSE : item;
+      const a = typeof item !== "boolean" ? item : item ? ATOM_TRUE : ATOM_FALSE;
       if (typeof a === "number") at = this.#number(a, this.#reserve(11, at));
+      else if (typeof a === "string") at = this.#string(a, at);
       else if (a instanceof Atom) at = this.#atom(a, at);
       else if (isBytes(a)) at = this.#binary(109, a, -1, at);
-      else if (typeof a === "string") at = this.#string(a, at);
       else break;
     }
     this.position = at;
@@ -764,25 +766,22 @@ export class TermWriter {
     const length = text.length;
     if (length <= LOOP_STRING_LENGTH) {
       at = this.#reserve(5 + length, at);
-      const bytes = this.bytes;
-      let i = 0;
-      for (; i < length; i++) {
-        const unit = text.charCodeAt(i);
-        if (unit > 127) break;
-        bytes[at + 5 + i] = unit;
-      }
-      if (i === length) return this.#head(109, length, at) + length;
+      if (writeAscii(this.#slab, text, at + 5)) return this.#head(109, length, at) + length;
     }
+    return this.#utf8(text, at);
+  }
+
+  #utf8(text: string, at: number): number {
     if (!text.isWellFormed()) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
         "A string has an unpaired surrogate and cannot be encoded in UTF-8. Call toWellFormed() on it first.",
       );
     }
-    const size = utf8Length(text);
-    at = this.#head(109, size, this.#reserve(5 + size, at));
-    writeUtf8(this.bytes, text, at, size);
-    return at + size;
+    const most = text.length <= UNMEASURED_STRING_LENGTH ? text.length * 3 : utf8Length(text);
+    at = this.#reserve(5 + most, at);
+    const size = writeUtf8(this.bytes, text, at + 5, most);
+    return this.#head(109, size, at) + size;
   }
 
   /** @param bits the number of bits in the last byte of a BIT_BINARY_EXT, or -1 for a binary */
@@ -957,6 +956,26 @@ function converted(value: Term): Term[] | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const own = adoptTerm(value);
   return own === value ? ofClient(value) : [own];
+}
+
+/** Writes a string four characters at a time. Returns false, with a part written, unless it is ASCII. */
+function writeAscii(slab: DataView, text: string, at: number): boolean {
+  const { length } = text;
+  let i = 0;
+  for (; i + 4 <= length; i += 4) {
+    const first = text.charCodeAt(i);
+    const second = text.charCodeAt(i + 1);
+    const third = text.charCodeAt(i + 2);
+    const fourth = text.charCodeAt(i + 3);
+    if ((first | second | third | fourth) > 127) return false;
+    slab.setInt32(at + i, first | (second << 8) | (third << 16) | (fourth << 24), true);
+  }
+  for (; i < length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit > 127) return false;
+    slab.setUint8(at + i, unit);
+  }
+  return true;
 }
 
 function isLatin1(text: string): boolean {

@@ -47,9 +47,9 @@ export function utf8Length(text: string): number {
   return Buffer.byteLength(text, "utf8");
 }
 
-/** Writes `text`, whose length in UTF-8 is `size`. */
-export function writeUtf8(bytes: Buffer, text: string, at: number, size: number): void {
-  bytes.write(text, at, size, "utf8");
+/** Writes `text`, whose length in UTF-8 is at most `size`, and returns that length. */
+export function writeUtf8(bytes: Buffer, text: string, at: number, size: number): number {
+  return bytes.write(text, at, size, "utf8");
 }
 
 export function bytesOfText(text: string, encoding: "utf8" | "latin1" | "hex"): Buffer {

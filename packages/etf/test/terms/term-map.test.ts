@@ -129,3 +129,16 @@ it("finds a repeated string key among keys in any order", () => {
           ).toBe(expected);
         }
 });
+
+it("decides correctly about binary keys whose hashes collide", () => {
+  // The words of each pair have the same FNV-1a hash, and so do all strings that add the same end to them.
+  const pairs = [
+    ["costarring", "liquid"],
+    ["declinate", "macallums"],
+  ].flat();
+  const texts = Array.from({ length: 600 }, (_, i) => pairs.map((word) => `${word}${i}`)).flat();
+  const mapOf = (all: string[]) => new TermMap(all.map((text) => [Buffer.from(text), 0]));
+  expect(mapOf(texts).size).toBe(texts.length);
+  for (const repeated of ["costarring0", "liquid0", "macallums599"])
+    expect(codeOf(() => mapOf([...texts, repeated]))).toBe("ETF_DUPLICATE_KEY");
+});
