@@ -1,5 +1,5 @@
-// Compares the Node.js client with JSON over HTTP, for many shapes of data and in both directions. Eight calls
-// are in flight, and the CPU time of Node.js and of the Elixir node counts. README.md says how to get undici.
+// Compares the Node.js client with JSON over HTTP, for many shapes of data and in both directions. Eight
+// calls are in flight, and the CPU time of Node.js and of Elixir counts. README.md says how to get undici.
 // With two checkouts, the last columns divide the second by the first.
 //
 //   UNDICI=FOLDER node bench/client.mjs --rounds 7 --ms 120 [--only receive,wide,send-tree] [--checkout DIR]...

@@ -15,6 +15,11 @@ const sent = new Map<string, Atom>();
 /** The names that may still be sent, each with the number of waiting values that contain it. */
 const pending = new Map<string, number>();
 
+/** Returns the atom for a name without counting it. One that has been sent before is the quickest to find. */
+export function uncountedAtom(text: string): Atom {
+  return sent.get(text) ?? weakAtom(text);
+}
+
 /** The new atoms of one value. Settle them with `keep` or `release`, of which only the first call counts. */
 export class NewAtoms {
   #own: Map<string, Atom> | undefined;
@@ -24,7 +29,12 @@ export class NewAtoms {
    * @throws IsthmusError `ATOM_LIMIT`, `ETF_ATOM_INVALID`
    */
   atom(text: string): Atom {
-    return sent.get(text) ?? this.#own?.get(text) ?? this.#add(text);
+    return this.counted(text) ?? this.#add(text);
+  }
+
+  /** Returns the atom if its name counts already. Such a name needs no further checks. */
+  counted(text: string): Atom | undefined {
+    return sent.get(text) ?? this.#own?.get(text);
   }
 
   /** Says that the value may have reached a node. */
