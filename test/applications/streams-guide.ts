@@ -85,11 +85,12 @@ export class StreamsGuide {
       import type { Modules } from "./billing.js";
       import { sendEvents } from "./events.js";
 
-      export async function tokens(billing: Client<Modules>, prompt: string, response: ServerResponse) {
+      export async function tokens(billing: Pick<Client<Modules>, "stream">, prompt: string, response: ServerResponse) {
         ${blockWith("billing.stream(")}
       }
       export async function stubbed(response: ServerResponse) {
-        ${blockWith("async function*")}
+        ${blockWith("async *stream()")}
+        await tokens(billing, "Hi", response);
       }`,
     );
     const compilerOptions = { strict: true, module: "nodenext", types: ["node"], skipLibCheck: true };
