@@ -13,6 +13,7 @@ import { cache, ensureRuntimes, here, isMac, RUNTIMES, runtime } from "./lib/run
 
 /** A macOS binary can only be signed on macOS. */
 const possible = Object.keys(RUNTIMES).filter((one) => one.startsWith("macos") === isMac);
+const LIB = join(root, "scripts", "lib");
 
 await main(async () => {
   requireUnix("npm run program");
@@ -32,15 +33,7 @@ await main(async () => {
 
   await ensureRuntimes([...new Set([...wanted, here])]);
 
-  const script = join(cache, "isthmus.cjs");
-  const blob = join(cache, "isthmus.blob");
-  const included = await bundleCommand(script);
-  writeFileSync(
-    join(cache, "sea.json"),
-    JSON.stringify({ main: script, output: blob, disableExperimentalSEAWarning: true }),
-  );
-  const prepare = ["--experimental-sea-config", "sea.json"];
-  await must("Preparing the binary", runtime(here), prepare, { cwd: cache });
+  const { bundles, included } = await bundleCommand(cache);
 
   mkdirSync(join(root, "dist"), { recursive: true });
   const runtimeLicence = readFileSync(join(runtime(here), "..", "..", "LICENSE"), "utf8");
@@ -58,6 +51,7 @@ await main(async () => {
   const fuse = ["--sentinel-fuse", "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"];
   const segment = isMac ? ["--macho-segment-name", "NODE_SEA"] : [];
   for (const one of wanted) {
+    const blob = await prepareBlob(one, bundles);
     const file = join(root, "dist", `isthmus-${one}`);
     copyFileSync(runtime(one), file);
     if (isMac) await must("Removing its signature", "codesign", ["--remove-signature", file]);
@@ -69,6 +63,31 @@ await main(async () => {
   }
   return 0;
 });
+
+/**
+ * Packs the scripts in the form in which Node.js finds them in its own executable.
+ * @param {string} target
+ * @param {Record<string, string>} bundles the path of each bundle by name
+ * @returns {Promise<string>} the path of the result
+ */
+async function prepareBlob(target, bundles) {
+  // A code cache is valid only for the architecture and the flags of V8 with which it was made.
+  const options = { cwd: cache, env: { ...process.env, NODE_OPTIONS: "" } };
+  const assets = { ...bundles };
+  if (target === here) {
+    assets["isthmus.cache"] = join(cache, "isthmus.cache");
+    const write = [join(LIB, "write-code-cache.mjs"), bundles.isthmus, assets["isthmus.cache"]];
+    await must("Making the code cache", runtime(here), write, options);
+  }
+
+  // Node.js puts the main script's path into the binary, so we keep it relative.
+  copyFileSync(join(LIB, "binary-main.cjs"), join(cache, "main.cjs"));
+  const output = join(cache, "isthmus.blob");
+  const config = { main: "main.cjs", output, assets, disableExperimentalSEAWarning: true };
+  writeFileSync(join(cache, "sea.json"), JSON.stringify(config));
+  await must("Preparing the binary", runtime(here), ["--experimental-sea-config", "sea.json"], options);
+  return output;
+}
 
 async function must(title, command, args, options) {
   if (!(await quietStep(title, command, args, options))) throw new StepFailed(`${title} failed.`);

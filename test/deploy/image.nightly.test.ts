@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -140,7 +140,11 @@ if (isNightly)
     const libraries = ["libc6", "libstdc++6", "libgcc-s1"].map((name) => `${name}-arm64-cross`);
     run("bash", ["scripts/deb-tree.sh", "bookworm", tree, ...libraries]);
     const program = ["-L", join(tree, "usr/aarch64-linux-gnu"), "dist/isthmus-linux-arm64"];
-    expect(run("qemu-aarch64-static", [...program, "explain", "routes"])).toMatch(/^routes\n/);
+    const started = spawnSync("qemu-aarch64-static", [...program, "explain", "routes"], {
+      cwd: root,
+      encoding: "utf8",
+    });
+    expect(started).toMatchObject({ status: 0, stdout: expect.stringMatching(/^routes\n/), stderr: "" });
   });
 
 it("converts a configuration of libcluster, for which it has a script of Elixir inside", () => {
