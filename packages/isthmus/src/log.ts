@@ -1,5 +1,6 @@
 import type { Logger } from "@isthmus/wire";
 import { pino, stdSerializers, stdTimeFunctions } from "pino";
+import { printable } from "./printable.ts";
 
 export interface LogOptions {
   readonly level: "debug" | "info" | "warn" | "error" | "silent";
@@ -68,17 +69,6 @@ export function readable(line: string, colour: boolean): string {
   ];
   const end = stack === undefined ? "" : `\n${stack.split("\n").map(printable).join("\n")}`;
   return `${parts.join(" ")}${end}\n`;
-}
-
-/**
- * Escapes control and bidirectional characters, so that text from a peer or a file cannot control the
- * terminal.
- */
-export function printable(text: string): string {
-  return text.replace(
-    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
 }
 
 /**

@@ -1,7 +1,8 @@
 import { Cookie } from "@isthmus/dist-handshake";
 import { IsthmusError } from "@isthmus/wire";
 import { describe, expect, it } from "vitest";
-import { createLogger, type LogOptions, printable, readable } from "../src/log.ts";
+import { createLogger, type LogOptions, readable } from "../src/log.ts";
+import { printable } from "../src/printable.ts";
 
 function logTo(options: Partial<LogOptions> & { isTTY?: boolean } = {}) {
   const lines: string[] = [];

@@ -1,4 +1,4 @@
-import { printable } from "../log.ts";
+import { printable } from "../printable.ts";
 import type { Case, Section } from "./case.ts";
 import type { NodeFacts, Outcome, Report, Result } from "./run.ts";
 import type { Line } from "./transcript.ts";

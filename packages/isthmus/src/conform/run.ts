@@ -5,7 +5,7 @@
 import { flagNames } from "@isthmus/dist-handshake";
 import { isIsthmusError } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
-import { printable } from "../log.ts";
+import { printable } from "../printable.ts";
 import { type Beam, startEcho } from "./beam.ts";
 import { type Case, hasFault } from "./case.ts";
 import { nameMessage, proceed, readStatus } from "./handshake.ts";

@@ -1,4 +1,4 @@
-import { printable } from "../log.ts";
+import { printable } from "../printable.ts";
 import type { FormConfig } from "./config.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
-import { printable } from "../../log.ts";
+import { printable } from "../../printable.ts";
 
 /** How long a command may take to stop before it is killed. */
 const STOP_MS = 3000;

@@ -3,7 +3,7 @@ import { plainNodeName } from "@isthmus/wire/internal";
 import { parseConfig } from "../../config/config.ts";
 import type { ConfigProblem } from "../../config/problem.ts";
 import { isthmusError } from "../../errors.ts";
-import { printable } from "../../log.ts";
+import { printable } from "../../printable.ts";
 import { COOKIE_VARIABLE, userCookie, withNode } from "../../running-node.ts";
 import { EXIT } from "../exit-status.ts";
 import { forAnyRelease } from "../init/release-id.ts";
