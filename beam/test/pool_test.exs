@@ -95,6 +95,21 @@ defmodule Isthmus.PoolTest do
     end
   end
 
+  describe "a stream" do
+    test "delivers its first values while the handler blocks the program", %{group: group} = context do
+      start(context)
+      assert Enum.take(Worker.stream(group, {:burst, 15, :block}, timeout: @long), 15) == Enum.to_list(1..15)
+      release(context)
+    end
+
+    test "delivers the values that were made before the program exited", %{group: group} = context do
+      start(context)
+      values = Worker.stream(group, {:burst, 100, :exit}, timeout: @long)
+      assert {:noconnection, _} = catch_exit(Enum.each(values, &Process.put(:last, &1)))
+      assert Process.get(:last) == 100
+    end
+  end
+
   describe "health:" do
     @describetag :tmp_dir
 

@@ -92,8 +92,11 @@ cat > run.exs <<'END'
 Kernel.ParallelCompiler.require(["${worker}.ex" | Path.wildcard("${worker}/*.ex")], return_diagnostics: true)
 pool = {Isthmus.Worker, name: Pool, command: ["node", "worker.mjs"], pool_size: 1, max_calls: 2}
 {:ok, _} = Supervisor.start_link([pool], strategy: :one_for_one)
+IO.inspect(Enum.to_list(Isthmus.Worker.stream(Pool, {:count, 3}, timeout: 60_000)), label: "stream")
+for options <- [[], [window: 100]] do
+  true = Enum.to_list(Isthmus.Worker.stream(Pool, {:count, 6000}, [timeout: 60_000] ++ options)) == Enum.to_list(1..6000)
+end
 first = Isthmus.Worker.call(Pool, :pid, 60_000)
-IO.inspect(Enum.to_list(Isthmus.Worker.stream(Pool, {:count, 3})), label: "stream")
 Enum.find(Stream.repeatedly(fn -> Isthmus.Worker.call(Pool, :pid, 60_000) end), &(&1 != first))
 IO.puts("replaced")
 END

@@ -88,9 +88,10 @@ defmodule Isthmus.Worker do
   """
   require Logger
 
-  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Structs, Ticket}
+  alias Isthmus.Worker.{Attempt, Cluster, Error, Json, Optional, Options, Pool, Program, Reader, Structs, Ticket}
 
   @poll_ms 20
+  @window_batches 16
   # How long a supervisor gets to restart a pool before the calls that the pool has dropped fail.
   @restart_ms 500
 
@@ -197,17 +198,17 @@ defmodule Isthmus.Worker do
   Returns the values that a handler yields as a lazy stream. The handler is stopped when you stop reading.
 
     * `:timeout` is how long to wait for each value. The default is 5000.
-    * `:window` is how many values the handler may be ahead of the reader. The default is 16.
+    * `:window` is how many values the handler may be ahead of the reader. By default it may be 16 batches ahead.
+      A pool's program sends a long run of quick values in batches of up to 256 values or 64 KiB. Any other value is a
+      batch by itself.
     * `:json` and `:json_library` are as for `call/3`.
   """
   @spec stream(group, request, [call_option | {:window, pos_integer}]) :: Enumerable.t()
   def stream(group, request, given \\ []) do
     check_group!(group)
-    options = Keyword.validate!(given, [:json, :json_library, timeout: 5000, window: 16])
-    {timeout, window} = {options[:timeout], options[:window]}
-    Options.check!(:window, window)
-    # Allow more values in batches, well before the handler runs out.
-    batch = div(window + 1, 2)
+    options = Keyword.validate!(given, [:json, :json_library, :window, timeout: 5000])
+    timeout = options[:timeout]
+    window = window(Keyword.fetch(options, :window))
     library = json_library(group, options)
     if options[:json] == nil, do: Structs.refuse!(request)
 
@@ -215,15 +216,13 @@ defmodule Isthmus.Worker do
       call = %{group: group, message: Json.encode(request, library), window: window, ticket: Ticket.new()}
       stop = Optional.span(:stream, call)
       {attempt, first} = start(call, deadline(timeout))
-      %{attempt: attempt, first: first, read: 0, stop: stop, error: nil}
+      %{reader: Reader.new(attempt, first, window), stop: stop, error: nil}
     end
 
     next = fn
-      %{error: nil, attempt: attempt, read: read} = state ->
-        if read > 0 and rem(read, batch) == 0, do: Attempt.more(attempt, batch)
-
-        case state.first || Attempt.await(attempt, timeout) do
-          {:value, value} -> {[Json.decode(value, library)], %{state | read: read + 1, first: nil}}
+      %{error: nil} = state ->
+        case Reader.next(state.reader, timeout) do
+          {:value, value, reader} -> {[Json.decode(value, library)], %{state | reader: reader}}
           {:reply, _} -> {:halt, state}
           # The exit comes in the next step, so that the stop event gets the error.
           {:error, reason} -> {[], %{state | error: Error.new(reason)}}
@@ -234,9 +233,17 @@ defmodule Isthmus.Worker do
     end
 
     Stream.resource(open, next, fn state ->
-      if state.attempt, do: Attempt.cancel(state.attempt, :shutdown)
+      Reader.close(state.reader)
       state.stop.(state.error)
     end)
+  end
+
+  @spec window({:ok, term} | :error) :: Attempt.window()
+  defp window(:error), do: {@window_batches, :batches}
+
+  defp window({:ok, size}) do
+    Options.check!(:window, size)
+    {size, :values}
   end
 
   @spec check_group!(group) :: nil

@@ -3,18 +3,20 @@ defmodule Isthmus.Worker.Attempt do
   # One request to a pool or to one replica in the cluster, as its caller sees it.
   #
   # The caller only ever talks to a local process, which is a `Pool` or a `Courier`. So a full connection cannot suspend
-  # the caller beyond its timeout. The answers are `{ref, {:value | :reply | :error, term}}`.
+  # the caller beyond its timeout. The answers are `{ref, {:values | :reply | :error, term}}`.
 
   alias Isthmus.Worker.{Channel, Cluster, Courier, Pool, Ticket}
 
   # How long a caller that has timed out waits for the pool to say why.
   @explain_ms 500
 
+  @typedoc "How far a stream's handler may be ahead. A worker in the cluster sends batches of one value."
+  @type window :: {pos_integer, :values | :batches}
   @typedoc "With a `window`, it asks for a stream."
-  @type request :: %{group: GenServer.server(), message: term, window: pos_integer | nil, ticket: Ticket.t()}
+  @type request :: %{group: GenServer.server(), message: term, window: window | nil, ticket: Ticket.t()}
   @typedoc "Only a pool's requests have an `:id`."
   @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil, ticket: Ticket.t()}
-  @type answer :: {:value | :reply | :error, term}
+  @type answer :: {:values, [term, ...]} | {:reply | :error, term}
 
   @doc "Sends a request to a replica that has not been tried, if there is one, and waits for the first answer."
   @spec open(request, [pid], timeout) :: {t, answer} | nil
@@ -54,23 +56,27 @@ defmodule Isthmus.Worker.Attempt do
 
   defp deliver(%{id: nil} = attempt, request) do
     Ticket.stamp(request.ticket)
-    Courier.call(attempt.pid, attempt.ref, request.group, attempt.replica, request.message, request.window)
+    window = with {size, _unit} <- request.window, do: size
+    Courier.call(attempt.pid, attempt.ref, request.group, attempt.replica, request.message, window)
   end
 
   defp deliver(%{pid: pool, id: id, ref: ref}, %{message: message, window: window, ticket: ticket}) do
-    frame = Channel.frame(id, {:call, self(), if(window, do: {:"$stream", ref, window, message}, else: message)})
+    frame = Channel.frame(id, pool_call(message, ref, window))
     since = System.monotonic_time(:millisecond)
     send(pool, {:request, %{id: id, caller: self(), ref: ref, frame: frame, since: since, ticket: ticket}})
   end
 
-  @doc "Waits for the next answer. Any answer but a stream's value ends the attempt."
+  defp pool_call(message, _ref, nil), do: {:call, self(), message}
+  defp pool_call(message, ref, {size, unit}), do: {:call, self(), {:"$stream", ref, size, message}, unit}
+
+  @doc "Waits for the next answer. Any answer but a stream's values ends the attempt."
   @spec await(t, timeout) :: answer
   def await(attempt, timeout), do: await(attempt.ref, attempt, timeout)
 
   defp await(ref, attempt, timeout) do
     receive do
-      {^ref, {:value, _} = value} ->
-        value
+      {^ref, {:values, _} = values} ->
+        values
 
       {^ref, last} ->
         Process.demonitor(ref, [:flush])
@@ -99,7 +105,7 @@ defmodule Isthmus.Worker.Attempt do
 
   defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil
 
-  @doc "Lets a stream's handler send `count` more values."
+  @doc "Lets a stream's handler send `count` more values or batches, whichever its window counts."
   @spec more(t, pos_integer) :: term
   def more(%{id: nil, pid: courier}, count), do: send(courier, {Courier, :more, count})
 

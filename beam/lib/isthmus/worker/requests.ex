@@ -17,7 +17,7 @@ defmodule Isthmus.Worker.Requests do
   def cancel(requests, id), do: Map.replace_lazy(requests, id, &%{&1 | ref: nil})
 
   @doc "Passes an answer to the caller, if it still waits."
-  @spec answer(t, pos_integer, :value | :reply | :error, term) :: term
+  @spec answer(t, pos_integer, :values | :reply | :error, term) :: term
   def answer(requests, id, kind, term) do
     with %{^id => %{ref: ref}} when ref != nil <- requests, do: send(ref, {ref, {kind, term}})
   end

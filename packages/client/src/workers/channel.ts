@@ -8,12 +8,14 @@
 // `<<Size:32, Term>>`.
 
 import { connect, type Socket } from "node:net";
-import { encode, type Term } from "@isthmus/etf";
+import { type Atom, encode, type Term, tuple } from "@isthmus/etf";
 import { detached } from "@isthmus/wire/internal";
 
 const SIZE_BYTES = 4;
 const ID_BYTES = 6;
 const READ_BYTES = 256 * 1024;
+/** The tags of LIST_EXT and NIL_EXT, and the size of a list's tag and length. */
+const LIST = { tag: 108, nil: 106, headerBytes: 5 };
 
 export class Channel {
   isOpen = true;
@@ -47,6 +49,27 @@ export class Channel {
     const frame = Buffer.allocUnsafe(SIZE_BYTES + bytes.length);
     frame.writeUInt32BE(bytes.length);
     frame.set(bytes, SIZE_BYTES);
+    if (this.isOpen) this.#output.write(frame);
+  }
+
+  /** Sends `{Kind, Id, Elements}`. There is at least one element, and each is a result of `encode`. */
+  sendList(kind: Atom, id: number, elements: readonly Buffer[]): void {
+    const head = encode(tuple(kind, id, []));
+    let size = head.length + LIST.headerBytes;
+    for (const element of elements) size += element.length - 1;
+    const frame = Buffer.allocUnsafe(SIZE_BYTES + size);
+    frame.writeUInt32BE(size);
+    frame.set(head, SIZE_BYTES);
+    frame[frame.length - 1] = LIST.nil;
+
+    // Going backwards, each part overwrites the version byte of the element after it.
+    let end = frame.length - 1;
+    for (let i = elements.length - 1; i >= 0; i--) {
+      frame.set(elements[i]!, end - elements[i]!.length);
+      end -= elements[i]!.length - 1;
+    }
+    frame[end - LIST.headerBytes] = LIST.tag;
+    frame.writeUInt32BE(elements.length, end - 4);
     if (this.isOpen) this.#output.write(frame);
   }
 

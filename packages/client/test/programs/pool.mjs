@@ -9,6 +9,7 @@ const note = (line) => appendFileSync(JOURNAL, `${line}\n`);
 const block = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 const isReleased = () => existsSync(`${JOURNAL}.release`);
 const kept = [];
+let made = 0;
 
 const handlers = {
   pid: () => process.pid,
@@ -72,6 +73,15 @@ const handlers = {
       note("closed");
     }
   },
+  /** Yields the numbers up to `last` without a pause, and then does what `then` says. */
+  async *burst({ args: [last, then] }) {
+    for (made = 1; made <= last; made++) yield made;
+    if (then === "fail") throw new Error("no more rows");
+    if (then === "exit") process.exit(1);
+    if (then === "wait") await handlers.wait();
+    if (then === "block") handlers.block({ args: [] });
+  },
+  made: () => made,
   web: () => new ReadableStream({ start: (to) => to.enqueue("first"), cancel: () => note("cancelled") }),
 };
 
