@@ -1,4 +1,5 @@
-// The bridge reads a broadcast once for receivers that are alike. Each must still get what it would get alone.
+// The bridge reads a broadcast once for receivers that are alike. Each must still get what it would get
+// alone.
 import { phoenixPubSub } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { expect, it, onTestFinished, vi } from "vitest";

@@ -1,4 +1,5 @@
-// A broadcast is read once, and its receivers cannot tell. `test/groups/mixed-receivers.test.ts` has real nodes.
+// A broadcast is read once, and its receivers cannot tell.
+// `test/groups/mixed-receivers.test.ts` has real nodes.
 import { startPg } from "@isthmus/core";
 import { type Atom, atom, encode, type Pid, parseTerm, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { TermCopier } from "@isthmus/etf/raw";
