@@ -1,5 +1,6 @@
 // Which topics of a Phoenix.PubSub cross. Broadcasts, a client's subscriptions and `--explain` all ask here.
 
+import { CLIENT_PROTOCOL } from "@isthmus/core/internal";
 import type { BroadcastFilter } from "../plan/pub-subs.ts";
 
 /** Whether a topic crosses, and the entry and key that decide it. */
@@ -14,7 +15,7 @@ export interface TopicVerdict {
 /**
  * A longer topic is not compared with any pattern. The copy of a message may keep a longer binary elsewhere.
  */
-export const MAX_TOPIC_BYTES = 4000;
+export const MAX_TOPIC_BYTES: number = CLIENT_PROTOCOL.topicBytes;
 
 /** The topics on which trackers exchange the presences of all other topics. */
 const TRACKER_TOPICS = "phx_presence:";
