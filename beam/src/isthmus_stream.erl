@@ -19,6 +19,8 @@
 -export([source/3, run/4]).
 -export_type([source/1, options/0, reader/0]).
 
+%% The function's own node logs this. A bridge passes only the atom before it on.
+-define(NO_STREAM_ADVICE, <<"Return the result of Isthmus.Stream.from or new, or of isthmus_stream:from or new.">>).
 -define(STALL_MS, 60000).
 %% A batch can last a slow reader for minutes, so a reader that takes values also says so this often.
 -define(SIGN_OF_LIFE_MS, 100).
@@ -110,7 +112,7 @@ reduce(Produce, {cont, _} = First, Reducer) ->
 run(Alias, M, F, Args) ->
     isthmus_stream_sender:run(Alias, fun() ->
         Source = apply(M, F, Args),
-        is_source(Source) orelse error(not_a_stream),
+        is_source(Source) orelse error({not_a_stream, ?NO_STREAM_ADVICE}),
         Source(?MODULE, open)
     end).
 

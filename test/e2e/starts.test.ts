@@ -15,7 +15,9 @@ const clusters = new Clusters();
 let [shop, first, second, spare]: Beam[] = [];
 let bridge: Bridge;
 let elapsedMs = 0;
-/** Its timers run, but its time stands still, so that a slow machine cannot use up the bridge's first second. */
+/**
+ * Its timers run, but its time stands still, so that a slow machine cannot use up the bridge's first second.
+ */
 const clock: Clock = { after: (...timer) => connectionClock.after(...timer), now: () => elapsedMs };
 
 beforeAll(async () => {

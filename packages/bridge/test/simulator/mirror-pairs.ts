@@ -1,6 +1,6 @@
-// The second exception under "Order" in docs/contributing/rare-exceptions.md. Two nodes that are mirrored into
-// each other's clusters have two connections. When one breaks, the bridge closes the other, and signals that
-// are still unread on it can be overtaken.
+// The second exception under "Order" in docs/contributing/rare-exceptions.md. Two nodes that are mirrored
+// into each other's clusters have two connections. When one breaks, the bridge closes the other, and signals
+// that are still unread on it can be overtaken.
 import type { BeamConnection } from "./beam-connection.ts";
 import { routingsBetween } from "./expected.ts";
 import type { History, Sent } from "./history.ts";

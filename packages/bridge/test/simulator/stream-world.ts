@@ -1,5 +1,5 @@
-// Ordinary histories in which functions also stream. The promise is that a reader sees a prefix of the values,
-// in order, and then either the true end or an error, and that no source outlives its reader.
+// Ordinary histories in which functions also stream. The promise is that a reader sees a prefix of the
+// values, in order, and then either the true end or an error, and that no source outlives its reader.
 import { SIZES, STREAM_PROTOCOL } from "@isthmus/core/internal";
 import { Atom, atom, type Pid, type Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { referenceKey } from "@isthmus/etf/internal";
