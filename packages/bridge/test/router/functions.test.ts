@@ -99,7 +99,7 @@ it("arguments with funs are denied unless the rule allows them", async () => {
   await using other = await start({ funs: true });
   // The rule covers the arguments, and not the result.
   expect(await other.shop1.processes.erpc.call(BRIDGE, "orders", "lookup", [fun])).toEqual(
-    tuple(atom("billing1@billing"), Buffer.from("#Function<removed>")),
+    tuple(atom("billing1@billing"), tuple(atom("removed_fun"), 1)),
   );
 });
 
