@@ -17,6 +17,8 @@ export const LARGE_REPORTS = { burstBytes: 8 * 1024 * 1024, bytesPerSecond: 512 
  * logs.
  */
 export class ReportRate {
+  /** How many bridges report to the same nodes. */
+  poolSize: () => number = () => 1;
   readonly #clock: Clock;
   readonly #ofRoutes = new WeakMap<Traffic, TokenBucket>();
   /** Counts the bytes of each node's large reports. */
@@ -41,11 +43,20 @@ export class ReportRate {
     report();
   }
 
-  /** Whether a node can take a large report of this size now. If so, the report is counted. */
+  /**
+   * Whether a node can take a large report of this size now. If so, the report is counted. The bridges of a
+   * pool cannot ask each other, so each takes an equal part of the budget.
+   */
   admitLarge(node: Connection, bytes: number): boolean {
     const { burstBytes: burst, bytesPerSecond: perSecond } = LARGE_REPORTS;
     const bucket = this.#ofNodes.get(node) ?? new TokenBucket({ burst, perSecond });
     this.#ofNodes.set(node, bucket);
-    return bucket.take(this.#clock.now(), bytes);
+
+    const now = this.#clock.now();
+    const cost = bytes * Math.max(1, this.poolSize());
+    // In a large pool, one report can exceed a bridge's part. It is still made, and paid for afterwards.
+    if (bucket.tokens(now) < Math.min(cost, burst)) return false;
+    bucket.spend(now, cost);
+    return true;
   }
 }
