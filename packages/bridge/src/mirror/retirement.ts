@@ -43,7 +43,9 @@ export async function retire(retiring: Retiring): Promise<void> {
     .map((one) => to.confirmed(one));
   await whileProgressing(
     retiring,
-    Promise.all(arrived).then(() => to.direction(from).queues.drained(connection)),
+    Promise.all(arrived)
+      .then(() => to.limits.casts.trustedStarted(connection))
+      .then(() => to.direction(from).queues.drained(connection)),
   );
   const confirmations = retiring.outgoing().map(async (one) => {
     // Other nodes keep writing to a trunk, so repeating the barrier there would only add delay.

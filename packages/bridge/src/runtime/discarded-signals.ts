@@ -28,6 +28,10 @@ export function logDiscardedSignals(
     for (const from of clusters)
       for (const [node, queue] of from.usedDirection(to)?.queues.all() ?? []) unsent.add(node, queue.bytes);
 
+    for (const from of clusters)
+      for (const { direction, receiverNode, signal } of from.limits.casts.all())
+        if (direction.to === to) unsent.add(receiverNode, signal.size);
+
     for (const connection of to.connections()) {
       const inStream = trunk?.outgoingBytes ?? connection.unsent;
       const isBehind = inStream > (trunk?.state === "up" ? ON_THE_LINE_BYTES : 0);

@@ -8,12 +8,15 @@ const PEER = atom("south@trunk");
 
 /** The warnings of a bridge that stops while this much waits for another site. */
 function loggedFor(trunk: object, queues?: SignalQueues) {
+  const limits = { casts: { all: () => [] } };
   const shop = {
+    limits,
     connections: () => [],
     usedDirection: (to) => (to.isRemote && queues ? { queues } : undefined),
   };
   const billing = {
     id: "billing",
+    limits,
     isRemote: true,
     connections: () => [{ peer: PEER, backlog: 0, unsent: 0 }],
     usedDirection: () => undefined,

@@ -15,7 +15,7 @@ function busyTrunk(): (bytes: number, ticks?: number) => number {
   return (bytes, ticks = 1) => {
     for (let i = 0; i < ticks; i++) {
       connection.sent += bytes;
-      pace.tick();
+      pace.tick(0);
     }
     return pace.targetBacklog;
   };
@@ -34,4 +34,17 @@ it("a burst does not enlarge the backlog of a trunk that has become slow", () =>
   take(BURST, 20);
   take(1000, 300);
   expect(take(BURST)).toBe(THRESHOLDS.shareBytes);
+});
+
+it("a receiver has stopped after 2.5 s without progress, unless the bridge itself has stalled", () => {
+  const connection = { sent: 0, unsent: 1 };
+  const pace = new Pace(connection as Connection, false);
+  const readsAfter = (from: number, to: number, step = 10): boolean => {
+    for (let now = from; now <= to; now += step) pace.tick(now);
+    return pace.isReading;
+  };
+
+  expect([readsAfter(0, 2400), readsAfter(2410, 2500)]).toEqual([true, false]);
+  connection.sent++;
+  expect(readsAfter(3000, 13_000, 5000)).toBe(true);
 });

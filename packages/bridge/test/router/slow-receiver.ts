@@ -1,6 +1,6 @@
 import { startPg } from "@isthmus/core";
 import { atom, type Pid, type Term, tuple } from "@isthmus/etf";
-import { expect, onTestFinished } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { StallWatch } from "../../../core/src/net/stall-watch.ts";
 import { phoenixPubSub } from "../../src/groups/phoenix-pubsub.ts";
 import { stateOf } from "../../src/router/state-of.ts";
@@ -53,6 +53,8 @@ export async function startSlowReceiver(maxMessageBytes = 3_000_000) {
   const { lanes, scheduler, system } = stateOf(
     clusters.bridge.node("billing").connection(atom(billing1.name))!,
   );
+  // A full lane then drops at once. The bridge would otherwise pause its sender for a few seconds first.
+  const isReading = vi.spyOn(scheduler, "isReading", "get").mockReturnValue(false);
   // Broadcasts for a Node.js subscriber would not wait in lanes.
   system.isOtp = true;
   system.learn = () => undefined;
@@ -68,5 +70,5 @@ export async function startSlowReceiver(maxMessageBytes = 3_000_000) {
   const logged = (message: string) =>
     clusters.log.filter((record) => record.message === message).map(({ fields }) => fields);
 
-  return Object.assign(two, { seen, workers, reader, lanes, scheduler, fallBehind, logged });
+  return Object.assign(two, { seen, workers, reader, lanes, scheduler, isReading, fallBehind, logged });
 }

@@ -13,9 +13,11 @@ import {
   Tuple,
   tuple,
 } from "@isthmus/etf";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { RandomTerms } from "../../../../test/support/random-terms.ts";
 import { startRiskyClusters } from "../../../../test/support/risky-bridges.ts";
+import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
+import { stateOf } from "../../src/router/state-of.ts";
 
 const { module: HELPER, function: RUN, more: MORE, stop: STOP, windowBatches: WINDOW } = STREAM_PROTOCOL;
 const OP = { MONITOR: 19, DEMONITOR: 20, SEND: 22, DOWN: 28, SPAWN: 29, SPAWNED: 31, ALIAS: 33 };
@@ -117,6 +119,39 @@ async function start(options: Partial<TestClustersOptions> = {}) {
 }
 
 const bytesOf = (term: Term): Buffer => Buffer.from(encode(term).subarray(1));
+
+it.each([
+  ["above", false],
+  ["below", true],
+])("a reader %s the minimum rate never pauses the serving node", async (_, isSlow) => {
+  const { laneBytes } = THRESHOLDS;
+  THRESHOLDS.laneBytes = 1_000_000;
+  onTestFinished(() => void Object.assign(THRESHOLDS, { laneBytes }));
+  const { clusters, open } = await start();
+  const streams = [];
+  while (streams.length < 60) streams.push(await open());
+
+  const connectionOf = (cluster: string, node: string) =>
+    clusters.bridge.node(cluster).connection(atom(node))!;
+  const { scheduler } = stateOf(connectionOf("shop", "reader@shop"));
+  const pause = vi.spyOn(connectionOf("billing", "server@billing"), "pause");
+  let wake = (): void => undefined;
+  const until = new Promise<void>((resolve) => {
+    wake = resolve;
+  });
+  const isBehind = vi.spyOn(scheduler, "isBehind", "get").mockReturnValue(true);
+  vi.spyOn(scheduler, "isSlow", "get").mockReturnValue(isSlow);
+  vi.spyOn(scheduler, "wait").mockReturnValue({ reason: "share", until });
+
+  for (const stream of streams) stream.send(Buffer.alloc(30_000));
+  const { dropped } = clusters.bridge.router("billing").limits;
+  await expect.poll(() => dropped.get("BACKLOG_LIMIT")).toBeGreaterThan(0);
+  expect(pause).not.toHaveBeenCalled();
+
+  isBehind.mockRestore();
+  vi.mocked(scheduler.wait).mockRestore();
+  wake();
+});
 
 describe("a request for a stream is denied", () => {
   it.each<[string, (scene: Awaited<ReturnType<typeof start>>) => unknown]>([

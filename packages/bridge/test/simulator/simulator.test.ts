@@ -36,3 +36,8 @@ it("on a slow line, only the heavy sender pays", { tags: ["long"], timeout: 7_20
   const count = Math.max(15, Math.floor(histories / 40));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--slow"), count);
 });
+
+it("a burst of function casts waits", { tags: ["long"], timeout: 7_200_000 }, async () => {
+  const count = Math.max(10, Math.floor(histories / 100));
+  expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--casts"), count);
+});

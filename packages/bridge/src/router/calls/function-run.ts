@@ -17,23 +17,38 @@ export class FunctionRun {
   readonly #calls: Traffic;
   readonly #running: NodeCounts | undefined;
   readonly #casts: NodeCounts | undefined;
+  readonly #countCast: ((change: 1 | -1) => void) | undefined;
   readonly #node: Atom;
   readonly #clock: Clock;
 
   /**
    * @param running the count of the route's `max_running`, if it has that key
    * @param casts the count of the service's casts, if this is a cast under `least_busy`
+   * @param countCast counts a cast among those of its sender, for which later casts may wait
    */
-  constructor(calls: Traffic, running: NodeCounts | undefined, node: Atom, clock: Clock, casts?: NodeCounts) {
+  constructor(
+    calls: Traffic,
+    running: NodeCounts | undefined,
+    node: Atom,
+    clock: Clock,
+    casts?: NodeCounts,
+    countCast?: (change: 1 | -1) => void,
+  ) {
     this.#calls = calls;
     this.#running = running;
     this.#casts = casts;
+    this.#countCast = countCast;
     this.#node = node;
     this.#clock = clock;
   }
 
   /** Counts the spawn request, or the caller's monitor. Pass -1 when that ends. */
   count(change: 1 | -1): void {
+    this.#countOnNode(change);
+    this.#countCast?.(change);
+  }
+
+  #countOnNode(change: 1 | -1): void {
     this.#running?.add(this.#node, change);
     this.#casts?.add(this.#node, change);
   }
@@ -42,7 +57,7 @@ export class FunctionRun {
   withoutCaller(): () => void {
     let isCounted = true;
     const leaveLimit = (): void => {
-      if (isCounted) this.count(-1);
+      if (isCounted) this.#countOnNode(-1);
       isCounted = false;
     };
     const timer = (this.#running ?? this.#casts) && this.#clock.after(WITHOUT_CALLER_MS, leaveLimit);
@@ -52,6 +67,7 @@ export class FunctionRun {
     return () => {
       timer?.cancel();
       leaveLimit();
+      this.#countCast?.(-1);
       this.#calls.withoutCaller.add(this.#node, -1);
     };
   }

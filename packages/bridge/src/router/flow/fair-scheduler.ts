@@ -78,6 +78,11 @@ export class FairScheduler {
     return this.#pace?.isSlow === true;
   }
 
+  /** See {@link Pace.isReading}. */
+  get isReading(): boolean {
+    return this.#pace?.isReading !== false;
+  }
+
   /** See {@link Pace.hasBeenFast}. */
   get hasBeenFast(): boolean {
     return this.#pace?.hasBeenFast === true;
@@ -171,7 +176,7 @@ export class FairScheduler {
       return;
     }
 
-    this.#pace!.tick();
+    this.#pace!.tick(this.#clock.now());
     this.#startRoundIfReady();
     this.#clock.after(TICK_MS, this.#tick);
   };

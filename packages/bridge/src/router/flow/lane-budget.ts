@@ -1,9 +1,9 @@
 // Limits the memory of the signals that wait for their share of a connection (`fair-scheduler.ts`).
 //
 // While the receiver reads at the minimum rate, a node with too much waiting is paused, and loses nothing. A
-// pause stops all of that node's processes, so it is too costly for a slower receiver. Signals are then
-// dropped instead. A sender may hold only a multiple of the space that is still free, so the heaviest is
-// refused first, and leaves space for the others.
+// pause stops all of that node's processes, so for a slower receiver it comes only when a lane is full, and
+// not for every signal (`full-lane-pauses.ts`). The others are dropped. A sender may hold only a multiple of
+// the space that is still free, so the heaviest's lane is full first, and leaves space for the others.
 
 import type { Connection } from "@isthmus/core";
 import { type Atom, Pid } from "@isthmus/etf";
@@ -13,6 +13,7 @@ import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Refusal } from "../limits/limit.ts";
 import type { Hop } from "./egress.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
+import { FullLanePauses } from "./full-lane-pauses.ts";
 import { TICK_MS } from "./pace.ts";
 import { Accounts, type Payer, payerOf } from "./payer.ts";
 import { queueMemory } from "./queue-memory.ts";
@@ -46,6 +47,8 @@ export interface LaneSignal extends Hop {
    * time.
    */
   readonly isDedicated?: boolean;
+  /** Whether it is a batch of a stream. A reader never pauses the node that serves it. */
+  readonly isBatch?: boolean;
 }
 
 export class LaneBudget {
@@ -54,17 +57,19 @@ export class LaneBudget {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #pauseLoggedAt = new WeakMap<Connection, number>();
-  /** By process, by size class and by sending connection. */
+  /** By process, by size class, and by the sending connection that may be paused for them. */
   readonly #heldBytes = new Accounts<string | Connection>();
   /** The processes that are losing their signals, each with the gaps that are about to be reported. */
   readonly #dropping = new Map<string, Set<string>>();
   /** How many bytes of a connection must be sent before it is read again. */
   readonly #bytesUntilResume = new Accounts<Connection>();
   readonly #paused = new Map<Connection, LaneSignal & { readonly busyBytes: number }>();
+  readonly #pausedWhenFull: FullLanePauses;
   /** The budgets that {@link LaneBudget.of} has returned. */
   readonly #budgets = {
     shared: new WeakMap<Direction, Budget>(),
     dedicated: new WeakMap<Direction, Budget>(),
+    batches: new WeakMap<Direction, Budget>(),
   };
   /** The one waiting message that is not charged in full. */
   #huge: QueuedSignal | undefined;
@@ -74,6 +79,7 @@ export class LaneBudget {
     this.#scheduler = scheduler;
     this.#clock = clock;
     this.#logger = logger;
+    this.#pausedWhenFull = new FullLanePauses(clock);
   }
 
   /** Whether signals that wait for this connection count towards this budget. */
@@ -92,12 +98,13 @@ export class LaneBudget {
   /**
    * Checks that one more signal may wait. Once a process has lost a signal, it loses all further ones until
    * its lane is empty, so that one report of the gap covers them all.
+   * @param pauseInstead called if the lane is full. It returns whether the signal may wait all the same.
    */
-  refusal(signal: LaneSignal): Refusal | undefined {
+  refusal(signal: LaneSignal, pauseInstead?: () => boolean): Refusal | undefined {
     const payer = payerOf(signal, signal.size);
     if (!this.#dropping.has(payer.process)) {
-      if (this.#mayPause(signal) || this.#accepts(payer, this.#freeBytes(signal, this.#maxBytes)))
-        return undefined;
+      if (this.#mayPause(signal) || this.#accepts(payer, this.#freeForOthers(signal))) return undefined;
+      if (pauseInstead?.() === true) return undefined;
       if (this.#heldBytes.has(payer.process)) this.#dropping.set(payer.process, new Set());
     }
 
@@ -107,14 +114,35 @@ export class LaneBudget {
     return { code: "BACKLOG_LIMIT", reason: queueMemory.explain(reason), heavySender: node };
   }
 
+  /**
+   * Stops reading from a node until its lane has room for another signal like this one.
+   * @param isHarmless must stay true for the pause to last
+   * @returns false if it cannot be paused, or there is no memory even for the signal that has arrived
+   */
+  pauseUntilRoom(signal: LaneSignal, isHarmless: () => boolean): boolean {
+    const { source, size } = signal;
+    const payer = payerOf(signal, size);
+    const cost = this.#costOf(payer, TASK_BYTES);
+    const reserve = THRESHOLDS.laneBytes * RESERVE;
+    const hasMemory =
+      cost + reserve <= this.#freeBytes(signal, Infinity) && this.#freeForOthers(signal) > reserve;
+    if (!hasMemory || !isHarmless()) return false;
+
+    const hasRoom = (): boolean =>
+      !this.#heldBytes.has(source) || this.#accepts(payer, this.#freeBytes(signal, this.#maxBytes));
+    this.#pausedWhenFull.add(source, cost, () => hasRoom() || !isHarmless());
+    this.logPause(signal);
+    return true;
+  }
+
   /** If the sender is losing its signals, the gaps for which its lane already holds a report. */
   gapsOf(hop: Hop): Set<string> | undefined {
     return this.#dropping.size === 0 ? undefined : this.#dropping.get(payerOf(hop, 0).process);
   }
 
   /** The budget for a signal. Similar signals get the same object, so that it costs them no memory. */
-  of({ direction, target, isDedicated = false }: LaneSignal): Budget {
-    const budgets = this.#budgets[isDedicated ? "dedicated" : "shared"];
+  of({ direction, target, isDedicated = false, isBatch = false }: LaneSignal): Budget {
+    const budgets = this.#budgets[isBatch ? "batches" : isDedicated ? "dedicated" : "shared"];
     const known = budgets.get(direction);
     if (known !== undefined) return known;
 
@@ -125,6 +153,7 @@ export class LaneBudget {
       target,
       size: bytes,
       isDedicated,
+      isBatch,
     });
     const budget: Budget = {
       take: (bytes, signal) => {
@@ -167,6 +196,11 @@ export class LaneBudget {
     return Math.min(this.#freeInBudgets(hop, maxBytes), queueMemory.freeBytes);
   }
 
+  /** The free space, as if the signals that have paused their nodes had not arrived yet. */
+  #freeForOthers(hop: Hop): number {
+    return this.#freeBytes(hop, this.#maxBytes + this.#pausedWhenFull.extraBytes);
+  }
+
   #freeInBudgets({ direction }: Hop, maxBytes: number): number {
     const { backlogs, laneBytes } = direction.to.limits;
     const inCluster = backlogs.maxBytes * (1 - backlogs.usage) - laneBytes;
@@ -191,14 +225,16 @@ export class LaneBudget {
     if (!this.#bytesUntilResume.has(source) || !this.#heldBytes.has(source)) this.#resume(source);
   }
 
-  #count({ source, direction }: Hop, { process, sizeClass }: Payer, bytes: number): void {
-    for (const key of [process, sizeClass, source]) this.#heldBytes.add(key, bytes);
+  #count({ source, direction, isBatch }: LaneSignal, { process, sizeClass }: Payer, bytes: number): void {
+    for (const key of [process, sizeClass]) this.#heldBytes.add(key, bytes);
+    if (isBatch !== true) this.#heldBytes.add(source, bytes);
     this.bytes += bytes;
     direction.to.limits.laneBytes += bytes;
   }
 
   /** A stalled queue may be waiting for an answer that has to come over the paused connection. */
-  #mayPause({ direction, source, target, isDedicated }: LaneSignal): boolean {
+  #mayPause({ direction, source, target, isDedicated, isBatch }: LaneSignal): boolean {
+    if (isBatch === true) return false;
     if (this.#scheduler.isSlow && isDedicated !== true) return false;
     if (target.closeReason !== undefined) return false;
     // This pause cannot deadlock, because it ends as soon as the receiver has read what it was given.

@@ -10,6 +10,12 @@ export const TICK_MS = 10;
 const SITE_SLOW_WINDOWS = 3;
 /** With this decay in each tick, `#recentBytes` covers about ten ticks, or one window of a node. */
 const DECAY = 0.9;
+/**
+ * A receiver that has taken nothing for this long has stopped reading. The kernel accepts data in large
+ * steps, which on a slow line are a second or two apart. This leaves a call half of its default timeout. The
+ * ticks keep a stall of the bridge from counting.
+ */
+const STOPPED = { ms: 2500, ticks: 20 };
 
 /**
  * Measures how fast a connection takes data. It counts ticks instead of time, so that a bridge that is short
@@ -17,16 +23,21 @@ const DECAY = 0.9;
  */
 export class Pace {
   /**
-   * Whether the receiver reads below the minimum rate, so that pausing a sender for it would take too long.
+   * Whether the receiver reads below the minimum rate, so that a pause for it takes long.
    */
   isSlow = false;
   /** Whether the receiver has reached the minimum rate since it fell behind. */
   hasBeenFast = false;
+  /** Whether the receiver reads at all. */
+  isReading = true;
   readonly #connection: Connection;
   readonly #isSite: boolean;
   #recentBytes: number;
   #sentAtLastTick: number;
   #slowWindowsAllowed = 0;
+  /** For how many ticks the receiver has taken nothing, and when the first of them was. */
+  #stillTicks = 0;
+  #stillSince = 0;
   #window = { bytes: 0, ticks: 0 };
 
   constructor(connection: Connection, isSite: boolean) {
@@ -49,8 +60,13 @@ export class Pace {
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
   }
 
-  tick(): void {
+  tick(now: number): void {
     const { sent, unsent } = this.#connection;
+    const isStill = unsent > 0 && sent === this.#sentAtLastTick;
+    this.#stillTicks = isStill ? this.#stillTicks + 1 : 0;
+    if (this.#stillTicks === 1) this.#stillSince = now;
+    this.isReading = this.#stillTicks < STOPPED.ticks || now - this.#stillSince < STOPPED.ms;
+
     const window = this.#window;
     window.bytes += sent - this.#sentAtLastTick;
     this.#recentBytes = this.#recentBytes * DECAY + sent - this.#sentAtLastTick;

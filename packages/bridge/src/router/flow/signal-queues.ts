@@ -34,6 +34,11 @@ export class SignalQueues {
     return isStalled && !this.#limits.waitingBudget.accepts(source, size + TASK_BYTES);
   }
 
+  /** See {@link SignalQueue.awaitsAnswer}. */
+  awaitsAnswerOf(to: Atom): boolean {
+    return [...this.#queues.values()].some((ofSender) => ofSender.get(to)?.awaitsAnswer);
+  }
+
   /** See {@link SignalQueue.append}. */
   append(to: Atom, task: Task, progress?: Progress): void {
     const from = task.source.peer;
