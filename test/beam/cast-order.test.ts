@@ -60,7 +60,9 @@ it.each(["today", "previous"] as const)(
     expect(await shop.eval("order_probe:bridges()")).toBe("['b_shop@127.0.0.1']");
     const sent = await shop.eval("order_probe:stop_feeds()");
     const received = "lists:sort(order_probe:received(ledger) ++ order_probe:received(shard_1))";
-    await expect.poll(() => billing.eval(received)).toBe(sent);
+    const counts = (text: string): string => text.replaceAll("false", "true");
+    await expect.poll(() => billing.eval(received).then(counts)).toBe(sent);
+    expect(await billing.eval(received)).toBe(sent);
     expect(distant.output).not.toContain("signal denied");
   },
 );

@@ -239,7 +239,9 @@ allowed(Class, _, #judge{by_pid = Classes}) -> lists:member(Class, Classes).
 
 %% How OTP's behaviours and drivers take a message.
 class({'$gen_call', _, Request}) -> request(Request, call);
-class({'$gen_cast', Request}) -> request(Request, cast);
+%% Of the servers below, only rex acts on a cast.
+class({'$gen_cast', {cast, _, _, _, _}}) -> spawn;
+class({'$gen_cast', _}) -> cast;
 class({system, _, _}) -> system;
 class({'EXIT', _, _}) -> exit;
 class({io_request, _, _, _}) -> io;
