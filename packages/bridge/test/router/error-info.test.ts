@@ -19,7 +19,32 @@ const INFO = "#{module => os}";
 const ENTRY = `{m, f, 1, [{error_info, ${INFO}}]}`;
 
 describe("error_info", () => {
-  it("is removed from whatever could be an entry of a stack trace, if the receiver is untrusted", async () => {
+  it("is removed from an entry of a stack trace, and stays where no logger takes it for code", async () => {
+    await using two = await startTwoClusters();
+    for (const [sent, arrives = sent] of [
+      [`[{m, f, 1, [{line, 3}, {error_info, #{}}, {file, "a"}]}]`, `[{m, f, 1, [{line, 3}, {file, "a"}]}]`],
+      [`{m, f, [1], [{error_info, 1}, {error_info, ${INFO}}]}`, "{m, f, [1], [{error_info, 1}]}"],
+      [`{m, f, 1, #{error_info => ${INFO}, line => 3}}`, "{m, f, 1, #{line => 3}}"],
+      [`{ok, 502, [], #{error_info => <<"text">>, retry => true}}`],
+      ["{ok, 502, [], #{error_info => #{code => 7}}}"],
+      ["{ok, created, 201, #{'__struct__' => 'Elixir.Result', error_info => nil}}"],
+      ["{select, orders, 1, [id, error_info, state]}"],
+      ["[{row, 1, [{error_info, #{code => 7}}]}]"],
+      [`#{error_info => ${INFO}}`],
+    ])
+      expect(inspectTerm(await two.give(parseTerm(sent))), sent).toBe(inspectTerm(parseTerm(arrives)));
+  });
+
+  it.each([
+    "{ok, 502, [], [{error_info, #{}}]}",
+    `{ok, 502, [], #{error_info => ${INFO}}}`,
+    "[{f, 1, [{error_info, #{function => cmd}}]}]",
+  ])("gets %s denied, which is no entry and might name code", async (text) => {
+    await using two = await startTwoClusters();
+    expect(await failure(two.give(parseTerm(text)))).toBe(atom("refused"));
+  });
+
+  it("is removed from whatever could be such an entry, if the receiver is untrusted", async () => {
     await using two = await startTwoClusters({ untrusted: { shop: { atoms: ["give"] } } });
     for (const [sent, arrives = sent] of [
       [
@@ -55,12 +80,12 @@ describe("error_info", () => {
     expect(equals(echo!, [large, parseTerm("{m, f, 1, []}"), pid, large])).toBe(true);
   });
 
-  it("is removed from an exit reason for an untrusted cluster", async () => {
-    await using two = await startTwoClusters({ untrusted: { shop: {} } });
+  it("gets an exit reason with a forged entry refused", async () => {
+    await using two = await startTwoClusters();
     const ended = down(two.shop1.spawn(), ORDERS);
     await two.settled();
     two.orders.exit(parseTerm(`{oops, [{1, 2, 3, [{error_info, ${INFO}}]}]}`));
-    expect((await ended).reason).toEqual(parseTerm("{oops, [{1, 2, 3, []}]}"));
+    expect((await ended).reason).toEqual(atom("refused"));
   });
 
   it("gets a term denied if it is in a key, or if the term is too deep to search", async () => {
