@@ -1,7 +1,7 @@
 // Two applications choose the `pool_size` of their Phoenix.PubSub independently.
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { type BridgeOptions, phoenixPubSub } from "@isthmus/bridge";
+import { phoenixPubSub } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { staticResolver } from "@isthmus/epmd-client";
 import { afterEach, beforeAll, beforeEach, expect, it } from "vitest";
@@ -9,12 +9,13 @@ import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters, SOON } from "../support/group-clusters.ts";
-import { eventually } from "../support/pool-scene.ts";
+import { eventually, sitePair } from "../support/pool-scene.ts";
 
 const NAME = "'Elixir.Shop.PubSub'";
 const PUBSUB = "'Elixir.Phoenix.PubSub'";
 const ENTRY = { from: "shop", to: "billing", name: "Shop.PubSub", topics: ["news"] };
 const OPTIONS = { groups: [phoenixPubSub(ENTRY)] };
+const POOLED = { ...OPTIONS, pool: {} };
 const COUNT = 400;
 
 let elixir: string;
@@ -71,25 +72,9 @@ const gotEachOnce = (beam: Beam) =>
     `{${COUNT},${COUNT}}`,
   );
 
-async function twoSites(options: Partial<BridgeOptions>): Promise<void> {
-  const [secret, port] = ["a secret that both sites have", await freePort()];
-  const listen = { host: "127.0.0.1", port };
-  const open = [webSocket({ url: `ws://127.0.0.1:${port}/trunk`, environment: {} })];
-  await clusters.bridge(
-    ["billing"],
-    { ...options, trunk: { site: "south", listen, sites: { north: { secret } } } },
-    { far: { shop: { site: "north" } } },
-  );
-  await clusters.bridge(
-    ["shop"],
-    { ...options, trunk: { site: "north", sites: { south: { secret, open } } } },
-    { far: { billing: { site: "south" } } },
-  );
-}
-
 it.each([
   ["one bridge", () => clusters.bridge(["shop", "billing"], OPTIONS)],
-  ["two sites with pools", () => twoSites({ ...OPTIONS, pool: {} })],
+  ["two sites with pools", () => sitePair(clusters, "bridge", { near: POOLED, far: POOLED })],
 ])("through %s, nodes with smaller pools get every broadcast once", async (_, link) => {
   const [shop, ...billing] = await Promise.all([
     node("shop"),
