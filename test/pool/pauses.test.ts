@@ -2,10 +2,21 @@
 // timing.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Bridge } from "@isthmus/bridge";
+import { atom } from "@isthmus/etf";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Clusters } from "../support/group-clusters.ts";
 import { withPlainMessages } from "../support/open-pids.ts";
-import { eventually, exported, formed, poolNode, recorder, stop } from "../support/pool-scene.ts";
+import {
+  CARRIERS,
+  eachOnce,
+  eventually,
+  exported,
+  formed,
+  poolNode,
+  recorder,
+  sitePair,
+  stop,
+} from "../support/pool-scene.ts";
 
 const OPTIONS = exported(["billing*"]);
 /** Longer than a bridge waits for any node that does not call. */
@@ -49,4 +60,36 @@ it.each([
   expect(first).toBe("the node resumed");
   expect(await shop.eval("pool_load:stop()")).toMatch(/^\[\d{2,},0,0,\[\]\]$/);
   expect(said("pool bridge evicted")).toEqual([]);
+});
+
+const alone = (name: string) =>
+  clusters.bridge(["shop", "billing"], OPTIONS, { name }).then((one) => ({ near: one, far: one }));
+const paired = (name: string) => sitePair(clusters, name, { near: exported(), far: OPTIONS });
+
+it.each([
+  ["stop", alone, stop],
+  ["reload that restarts a node", alone, restartNodeInBilling],
+  ["stop at the other site", paired, stop],
+])("a %s waits until a paused node has handed its broadcasts over", async (_, start, depart) => {
+  const [shop, billing] = await Promise.all([poolNode(clusters, "shop"), poolNode(clusters, "billing")]);
+  await billing.eval("pool_load:serve(), pool_load:subscribe()");
+  await shop.eval("element(1, pg:start(pg))");
+  const holder = await start("a");
+  await eventually(shop, CARRIERS, "['a@127.0.0.1']");
+  const other = await start("b");
+  await Promise.all([formed([holder.near, other.near]), formed([holder.far, other.far])]);
+
+  await eachOnce(shop, billing, async () => {
+    process.kill(shop.pid, "SIGSTOP");
+    const departed = depart(holder.far);
+    await sleep(PAUSE_MS);
+    // The other bridge reads nothing from the node for a while, as on a busy machine.
+    const late = other.near.node("shop").connection(atom(shop.node))!;
+    late.pause();
+    process.kill(shop.pid, "SIGCONT");
+    await sleep(600);
+    late.resume();
+    await departed;
+    await eventually(shop, CARRIERS, "['b@127.0.0.1']");
+  });
 });

@@ -14,7 +14,11 @@ const STAYS = { otherStopsAt: Infinity };
 const DEAD = { ...STAYS, pausedUntil: Infinity };
 
 /** @returns when the wait ends, on a clock that starts with the stop. `shop` calls `billing`. */
-async function endOfWait(shop: Node, billing: Node, { drainMs = 10_000, callsUntil = 0 } = {}) {
+async function endOfWait(
+  shop: Node,
+  billing: Node,
+  { drainMs = 10_000, callsUntil = 0, seatedUntil = 0, siteUntil = 0 } = {},
+) {
   const clock = new FakeClock();
   const startedAt = clock.now();
   const elapsed = () => clock.now() - startedAt;
@@ -35,8 +39,10 @@ async function endOfWait(shop: Node, billing: Node, { drainMs = 10_000, callsUnt
 
   let endedAt: number | undefined;
   const activity = () => Math.min(elapsed(), callsUntil);
+  const isSeated = () => elapsed() < seatedUntil;
+  const isUsedBySite = () => elapsed() < siteUntil;
   void new PausedCallers(clock, () => [listOf(shop, true), listOf(billing, false)])
-    .wait({ clusters: [], startedAt, drainMs, activity })
+    .wait({ clusters: [], startedAt, drainMs, activity, isSeated, isUsedBySite })
     .then(() => (endedAt = elapsed()));
   for (await setImmediate(); endedAt === undefined; await setImmediate()) clock.advance(20);
   return endedAt;
@@ -68,4 +74,15 @@ it("it serves a node that has resumed until its calls have ceased, but not beyon
   expect(await endOfWait(paused, STAYS)).toBe(4200);
   expect(await endOfWait(paused, STAYS, { callsUntil: 6000 })).toBe(6200);
   expect(await endOfWait(paused, STAYS, { callsUntil: Infinity })).toBe(10_000);
+});
+
+it("it waits for the handover of the seats, which a node that resumes late may take beyond half of the drain", async () => {
+  expect(await endOfWait(STAYS, STAYS, { seatedUntil: 1500 })).toBe(1500);
+  expect(await endOfWait({ ...STAYS, pausedUntil: 4900 }, STAYS, { seatedUntil: 6000 })).toBe(6200);
+  expect(await endOfWait(STAYS, STAYS, { seatedUntil: Infinity })).toBe(5000);
+});
+
+it("it waits as long for a paused node of another site", async () => {
+  expect(await endOfWait(STAYS, STAYS, { siteUntil: 3000 })).toBe(3000);
+  expect(await endOfWait(STAYS, STAYS, { siteUntil: Infinity })).toBe(5000);
 });
