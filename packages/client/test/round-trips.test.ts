@@ -62,6 +62,12 @@ describe("the keys of a map", () => {
   });
 });
 
+it("an object that is added next to keyword lists stays a map", () => {
+  const lists = received("[[{limit, 1}]]");
+  lists.push({ limit: 2 });
+  expect(sent(lists)).toBe("[[{limit, 1}], #{limit => 2}]");
+});
+
 it("a binary of any length arrives as its text, or as bytes if it is not UTF-8", () => {
   for (let length = 0; length < 40; length++) {
     const ascii = "abcdefghijklmnopqrstuvwxyz0123456789\0\x7f-+".slice(0, length);

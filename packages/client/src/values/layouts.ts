@@ -97,20 +97,18 @@ function cached(slot: number, flat: readonly Term[]): Cached | undefined {
 }
 
 function isShort(key: Term | undefined): key is ShortKey {
-  return (
-    key instanceof Atom || ((typeof key === "string" || isBytes(key)) && key.length <= MAX_CACHED_LENGTH)
-  );
+  return typeof key === "string" || isBytes(key) ? key.length <= MAX_CACHED_LENGTH : key instanceof Atom;
 }
 
 function hashOf(key: ShortKey): number {
-  if (key instanceof Atom) return key.id;
+  if (typeof key !== "string" && !isBytes(key)) return key.id;
   if (key.length === 0) return 0;
   // A string must not take the slot of the same key in bytes, because a program needs both in turn.
   return typeof key === "string" ? key.length * 13 + key.charCodeAt(0) : key.length * 7 + (key[0] as number);
 }
 
 function newLayout(flat: readonly Term[]): Layout | undefined {
-  const names: string[] = [];
+  const names: string[] = new Array(flat.length / 2);
   const heap = new HeapMeter();
   let texts = 0;
   let numbers = 0;
@@ -121,7 +119,7 @@ function newLayout(flat: readonly Term[]): Layout | undefined {
     if (typeof key === "string" || isBytes(key)) texts++;
     else if (typeof key === "number") numbers++;
     heap.spend(name.length);
-    names.push(name);
+    names[i / 2] = name;
   }
   if (texts === names.length || numbers === names.length) return new Layout(names, false);
   // Other keys can become the same name, such as :a and "a".
@@ -131,8 +129,8 @@ function newLayout(flat: readonly Term[]): Layout | undefined {
 /** The property name for a key that is an atom, a string or an integer. */
 function nameOf(key: Term): string | undefined {
   if (typeof key === "string") return key;
-  if (key instanceof Atom) return atomText(key);
   if (isBytes(key)) return textOf(key);
+  if (key instanceof Atom) return atomText(key);
   return typeof key === "object" || (typeof key === "number" && !Number.isInteger(key))
     ? undefined
     : String(key);
