@@ -3,7 +3,7 @@
 // `beam/src/isthmus_stream.erl` describes the protocol.
 
 import { STREAM_PROTOCOL } from "@isthmus/core/internal";
-import type { TermWriter } from "@isthmus/etf";
+import { equals, type Reference, type TermWriter } from "@isthmus/etf";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 
 // One reader is enough, because batches are judged one at a time.
@@ -19,9 +19,10 @@ export function enterStream(term: CanonicalTerm): boolean {
   return isRun;
 }
 
-/** Whether a message is `{Alias, List}`. The caller has checked the alias. */
-export function isBatch(out: TermWriter): boolean {
-  return batch.start(out).enter(2) && batch.skip().tag === TAG.LIST;
+/** Whether a message is `{Alias, List}`. With any other first element, it would be a plain message. */
+export function isBatch(out: TermWriter, alias: Reference): boolean {
+  const first = batch.start(out).enter(2) ? batch.identifier() : undefined;
+  return first !== undefined && equals(first, alias) && batch.tag === TAG.LIST;
 }
 
 /** Whether each value of a batch would be within `maxBytes` as an answer, which has a reference too. */

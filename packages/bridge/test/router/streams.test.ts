@@ -252,6 +252,22 @@ describe("a stream ends, and its source is told to stop", () => {
     if (reason !== undefined) expect(await scene.next()).toBe(atom(reason));
   });
 
+  it.each<[string, (scene) => Term]>([
+    ["the label of a cast", () => atom("$gen_cast")],
+    ["the code server's name", () => atom("code_server")],
+    ["unlisted atoms", () => [atom("fresh_1"), atom("fresh_2")]],
+    ["a struct", () => new TermMap([[atom("__struct__"), atom("Elixir.Unlisted")]])],
+    ["another reference", ({ server }) => server.reference(1, 2, 3)],
+    ["a pid", ({ server }) => server.pid(1)],
+  ])("when a batch starts with %s instead of its alias", async (_, first) => {
+    for (const options of [{}, { untrusted: { billing: {} } }]) {
+      const scene = await start(options);
+      const { pid, there } = await scene.open();
+      scene.server.send(tuple(OP.ALIAS, pid, there), encode(tuple(first(scene), [0, false, 1])));
+      expect(await scene.next()).toBe(atom("refused"));
+    }
+  });
+
   it("when its function exceeds the window", async () => {
     const scene = await start();
     const stream = await scene.open();
@@ -280,6 +296,18 @@ it("only confirmations reach the function's process, and only that process reach
 
   stream.sendBytes([bytesOf(1)], scene.server.pid(9));
   expect(await scene.next()).toBe(atom("refused"));
+});
+
+it("a flood of empty confirmations does not reach the function's node", async () => {
+  const scene = await start();
+  const stream = await scene.open();
+  const started = performance.now();
+  for (let i = 0; i < 2000; i++) stream.more(0);
+  stream.halt();
+
+  let forwarded = 0;
+  while ((await scene.message()).elements[2] !== STOP) forwarded++;
+  expect(forwarded).toBeLessThanOrEqual(1 + (performance.now() - started) / 50);
 });
 
 it("rules about pids, and a route's limits, do not apply to the values", async () => {

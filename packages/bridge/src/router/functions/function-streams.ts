@@ -21,6 +21,11 @@ import { breakRelation } from "../relations/endings.ts";
 import { REFUSED, SYSTEM_LIMIT } from "../relations/reasons.ts";
 
 const WINDOW = "more than the stream's window";
+/**
+ * No window limits a confirmation of no batch. A reader sends one at most every 100 ms, to show that it
+ * lives.
+ */
+const MIN_SIGN_OF_LIFE_MS = 50;
 
 /**
  * The alias of a requested stream as its reader knows it, unless it is another node's or is in use. A second
@@ -52,7 +57,8 @@ export function admitBatch(
     return false;
   };
   const maxBytes = Math.min(context.limits.maxMessageBytes, policy.untrusted?.maxBytes ?? Infinity);
-  if (!isBatch(body.out)) return deny("the function has sent something other than a batch of values");
+  if (!isBatch(body.out, delivery.to as Reference))
+    return deny("the function has sent something other than a batch of values");
   if (!hasValuesWithin(body.out, maxBytes))
     return deny(`a value of the stream is larger than ${maxBytes} bytes`, SYSTEM_LIMIT);
   if (policy.trusted) return true;
@@ -83,8 +89,11 @@ export function admitMore(context: RouterContext, delivery: Delivery): boolean |
   const monitor = direction.from.monitors.find(stream.monitor);
   // A reader confirms batches until it has seen the end.
   if (monitor?.call !== stream.call || monitor.state !== "active") return false;
+  const now = context.clock.now();
+  if (count === 0 && now < (stream.quietUntil ?? 0)) return false;
   if (count >= 0 && stream.credit + count <= STREAM_PROTOCOL.windowBatches) {
     stream.credit += count;
+    stream.quietUntil = now + MIN_SIGN_OF_LIFE_MS;
     delivery.isMore = true;
     return true;
   }
