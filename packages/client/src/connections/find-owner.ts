@@ -1,10 +1,12 @@
 // A pid or reference that came through a bridge has that bridge's node name, and only that bridge can turn it
 // into the original again. `isthmus_pool.erl` makes the same search for callers on a BEAM.
 
-import { type Atom, ImproperList, Pid, Reference, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { Atom, ImproperList, Pid, Reference, type Term, TermMap, Tuple } from "@isthmus/etf";
 
 /** The search reads at most this many terms inside the arguments. */
 const MAX_SEARCHED = 2000;
+/** A container's turn ends after this many terms. */
+const TURN = 32;
 
 /** The terms of a container, and how many of them have been read. */
 interface Cursor {
@@ -17,22 +19,28 @@ interface Cursor {
  * so that a long list cannot hide a pid beside it.
  */
 export function findOwner(args: readonly Term[], bridges: readonly Atom[]): Atom | undefined {
-  const waiting: Cursor[] = args.map((arg) => ({ terms: [arg], next: 0 }));
+  const waiting: Cursor[] = [{ terms: args, next: 0 }];
+  let left = args.length + MAX_SEARCHED;
 
-  for (let turn = 0; turn < waiting.length && turn < args.length + MAX_SEARCHED; turn++) {
-    const { terms, next } = waiting[turn]!;
-    const term = terms[next]!;
-    if ((term instanceof Pid || term instanceof Reference) && bridges.includes(term.node)) return term.node;
+  for (const { terms, next } of waiting) {
+    const end = Math.min(terms.length, next + TURN);
+    for (let at = next; at < end; at++) {
+      const term = terms[at]!;
+      if (typeof term !== "object" || term instanceof Atom) continue;
+      if ((term instanceof Pid || term instanceof Reference) && bridges.includes(term.node)) return term.node;
 
-    const inner = termsIn(term);
-    if (inner !== undefined && inner.length > 0) waiting.push({ terms: inner, next: 0 });
-    if (next + 1 < terms.length) waiting.push({ terms, next: next + 1 });
+      const inner = termsIn(term);
+      if (inner !== undefined) waiting.push({ terms: inner, next: 0 });
+    }
+
+    left -= end - next;
+    if (left <= 0) break;
+    if (end < terms.length) waiting.push({ terms, next: end });
   }
   return undefined;
 }
 
 function termsIn(term: Term): readonly Term[] | undefined {
-  if (typeof term !== "object") return undefined;
   if (Array.isArray(term)) return term;
   if (term instanceof TermMap) return term.flat;
   if (term instanceof Tuple) return term.elements;
