@@ -13,6 +13,7 @@ import {
   eachOnce,
   eventually,
   exported,
+  formed,
   names,
   poolNode,
   recorder,
@@ -81,6 +82,21 @@ it.each([
     });
   expect(await shop.eval(CARRIERS)).toMatch(/^\['new\d@127.0.0.1'\]$/);
   expect(said("groups exported twice")).toEqual([]);
+});
+
+it("so do reloads that rename the pool", async () => {
+  const billing = await subscriber();
+  const first = await inPool("blue", "a");
+  await eventually(shop, CARRIERS, names("a"));
+  const pool = [first, await inPool("blue", "b")];
+  await formed(pool);
+
+  for (const bridge of pool)
+    await eachOnce(shop, billing, async () => {
+      await bridge.reload({ groups, pool: { name: "green" } });
+      await sleep(CLAIMS_MS);
+    });
+  expect(await shop.eval(CARRIERS)).toBe(names("a"));
 });
 
 it("only one of two pools announces the groups to a node that meets both at once", async () => {
