@@ -68,15 +68,16 @@ eachArena(oldAndNew({ ...options, bridge: { limits: { maxRelations: 80 } } }), (
     const { attacker, target } = arena();
     for (let round = 0; round < 3; round++) {
       const peer = await arena().raw({ name: "again@127.0.0.1" });
+      // These are calls for which nobody waits. Casts would wait for room instead of being refused.
       await arena().refuses(() => {
         for (let i = 1; i <= 30; i++) {
           const [id, function_] = [
             ref(peer.name, peer.creation, [i, round, 0]),
-            tuple(atom("erpc"), atom("execute_cast"), int(3)),
+            tuple(atom("erpc"), atom("execute_call"), int(4)),
           ];
           peer.send(
             tuple(int(29), id, peer.pid(1), peer.pid(1), function_, NIL),
-            list([atom("isthmus_exported"), atom("wait"), NIL]),
+            list([id, atom("isthmus_exported"), atom("wait"), NIL]),
           );
         }
       });

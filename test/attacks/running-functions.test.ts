@@ -10,8 +10,26 @@ const WAITING =
 const { "OTP 25": old, "OTP 29, two sites": twoSites } = oldAndNew(options);
 
 eachArena({ "OTP 25": old!, "OTP 29, two sites": twoSites! }, (arena) => {
+  it("casts wait below the limit, and all of them run in the end", async () => {
+    const { attacker, target } = arena();
+    const running = async () => Number(await target.eval(`length(${WAITING})`));
+    await attacker.eval(`[erpc:cast(${BRIDGE}, isthmus_exported, wait, []) || _ <- lists:seq(1, 100)], ok`);
+    await expect.poll(running).toBeGreaterThan(0);
+    expect(await attacker.eval(`gen_server:call(${ORDERS}, {add, 1, 2})`)).toBe("3");
+
+    let [ended, most] = [0, 0];
+    const endSome = async () => {
+      const stop = `begin Ref = monitor(process, Each), Each ! stop, receive {'DOWN', Ref, _, _, _} -> ok end end`;
+      const count = Number(await target.eval(`length([${stop} || Each <- ${WAITING}])`));
+      most = Math.max(most, count);
+      ended += count;
+      return ended;
+    };
+    await expect.poll(endSome, { timeout: 60_000 }).toBe(100);
+    expect(most).toBeLessThanOrEqual(20);
+  });
+
   it.each([
-    ["casts", `erpc:cast(${BRIDGE}, isthmus_exported, wait, [])`],
     ["calls that time out", `catch erpc:call(${BRIDGE}, isthmus_exported, wait, [], 5)`],
     ["calls of rex that time out", `rpc:block_call(${BRIDGE}, isthmus_exported, wait, [], 5)`],
     [
@@ -22,8 +40,8 @@ eachArena({ "OTP 25": old!, "OTP 29, two sites": twoSites! }, (arena) => {
     const { attacker, target, bridge } = arena();
     const usage = () => bridge.status().clusters.map(({ limits }) => limits.relations);
     const before = usage();
-    // The last call ends once the bridge has read all the casts. A late one would start a function after the
-    // cleanup.
+    // The last call ends once the bridge has read all the others. A late one would start a function after
+    // the cleanup.
     await arena().refuses(() =>
       attacker.eval(`[(fun() -> ${code} end)() || _ <- lists:seq(1, 100)],
         catch gen_server:call(${ORDERS}, {add, 1, 2}), ok`),
