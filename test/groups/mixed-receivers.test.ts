@@ -109,7 +109,7 @@ it("each client gets the whole event, and none gets a fun", async () => {
     const events: unknown[] = [];
     for await (const event of subscription) if (events.push(event) === 2) break;
     expect(events).toEqual([
-      [1, "#Function<removed>", rows],
+      [1, ["removed_fun", 0], rows],
       [2, "plain", rows],
     ]);
   }
