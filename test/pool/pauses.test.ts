@@ -66,11 +66,8 @@ const alone = (name: string) =>
   clusters.bridge(["shop", "billing"], OPTIONS, { name }).then((one) => ({ near: one, far: one }));
 const paired = (name: string) => sitePair(clusters, name, { near: exported(), far: OPTIONS });
 
-it.each([
-  ["stop", alone, stop],
-  ["reload that restarts a node", alone, restartNodeInBilling],
-  ["stop at the other site", paired, stop],
-])("a %s waits until a paused node has handed its broadcasts over", async (_, start, depart) => {
+/** Starts a pool whose bridge `a` carries the shop's broadcasts. */
+async function broadcasting(start: typeof paired) {
   const [shop, billing] = await Promise.all([poolNode(clusters, "shop"), poolNode(clusters, "billing")]);
   await billing.eval("pool_load:serve(), pool_load:subscribe()");
   await shop.eval("element(1, pg:start(pg))");
@@ -78,7 +75,30 @@ it.each([
   await eventually(shop, CARRIERS, "['a@127.0.0.1']");
   const other = await start("b");
   await Promise.all([formed([holder.near, other.near]), formed([holder.far, other.far])]);
+  return { shop, billing, holder, other };
+}
 
+it.each([
+  ["one site", alone],
+  ["two sites", paired],
+])("at %s, a stop waits until a paused subscriber has read the broadcasts", async (_, start) => {
+  const { shop, billing, holder } = await broadcasting(start);
+  await eachOnce(shop, billing, async () => {
+    process.kill(billing.pid, "SIGSTOP");
+    const departed = stop(holder.far).then(() => "the bridge left");
+    const first = await Promise.race([departed, sleep(PAUSE_MS + 1000, "the node resumed")]);
+    process.kill(billing.pid, "SIGCONT");
+    await departed;
+    expect(first).toBe("the node resumed");
+  });
+});
+
+it.each([
+  ["stop", alone, stop],
+  ["reload that restarts a node", alone, restartNodeInBilling],
+  ["stop at the other site", paired, stop],
+])("a %s waits until a paused node has handed its broadcasts over", async (_, start, depart) => {
+  const { shop, billing, holder, other } = await broadcasting(start);
   await eachOnce(shop, billing, async () => {
     process.kill(shop.pid, "SIGSTOP");
     const departed = depart(holder.far);

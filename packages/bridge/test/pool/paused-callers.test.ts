@@ -17,7 +17,7 @@ const DEAD = { ...STAYS, pausedUntil: Infinity };
 async function endOfWait(
   shop: Node,
   billing: Node,
-  { drainMs = 10_000, callsUntil = 0, seatedUntil = 0, siteUntil = 0 } = {},
+  { drainMs = 10_000, callsUntil = 0, seatedUntil = 0, siteUntil = 0, readAt = 0 } = {},
 ) {
   const clock = new FakeClock();
   const startedAt = clock.now();
@@ -41,8 +41,10 @@ async function endOfWait(
   const activity = () => Math.min(elapsed(), callsUntil);
   const isSeated = () => elapsed() < seatedUntil;
   const isUsedBySite = () => elapsed() < siteUntil;
+  const read = new Promise<void>((resolve) => (readAt === 0 ? resolve() : clock.after(readAt, resolve)));
+  const broadcastsRead = () => read;
   void new PausedCallers(clock, () => [listOf(shop, true), listOf(billing, false)])
-    .wait({ clusters: [], startedAt, drainMs, activity, isSeated, isUsedBySite })
+    .wait({ clusters: [], startedAt, drainMs, activity, isSeated, isUsedBySite, broadcastsRead })
     .then(() => (endedAt = elapsed()));
   for (await setImmediate(); endedAt === undefined; await setImmediate()) clock.advance(20);
   return endedAt;
@@ -85,4 +87,9 @@ it("it waits for the handover of the seats, which a node that resumes late may t
 it("it waits as long for a paused node of another site", async () => {
   expect(await endOfWait(STAYS, STAYS, { siteUntil: 3000 })).toBe(3000);
   expect(await endOfWait(STAYS, STAYS, { siteUntil: Infinity })).toBe(5000);
+});
+
+it("it waits as long for a paused node to read the broadcasts", async () => {
+  expect(await endOfWait(STAYS, STAYS, { readAt: 3000 })).toBe(3000);
+  expect(await endOfWait(STAYS, STAYS, { readAt: 60_000 })).toBe(5000);
 });
