@@ -118,6 +118,20 @@ it("pools that forward different topics do not wait for each other", async () =>
   await eventually(shop, PUBSUB_CARRIERS, names("a", "b"));
 });
 
+it("neither do pools whose files at the other site accept different topics", async () => {
+  await subscriber();
+  const entry = (...topics: string[]) =>
+    phoenixPubSub({ from: "shop", to: "billing", name: "Shop.PubSub", topics });
+  for (const name of ["a", "b"]) {
+    const pool = { name };
+    await sitePair(clusters, name, {
+      near: { pool, groups: [entry("a", "b")] },
+      far: { pool, groups: [entry(name)] },
+    });
+  }
+  await eventually(shop, PUBSUB_CARRIERS, names("a", "b"));
+});
+
 it("neither do pools whose files give one name to different clusters", async () => {
   const [billing, other] = await Promise.all([subscriber(), subscriber("other")]);
   await inPool("blue", "a");

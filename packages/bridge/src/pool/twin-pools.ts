@@ -44,6 +44,8 @@ export interface TwinPoolsContext {
   readonly to: string;
   readonly scope: string;
   readonly clock: Clock;
+  /** The {@link hashOfEntries} that we forward. */
+  entries(): string;
   /** The nodes that get the broadcasts, each with its name and creation. */
   receivers(): readonly string[];
 }
@@ -70,21 +72,14 @@ interface TwinState {
 export class TwinPools {
   readonly #context: TwinPoolsContext;
   readonly #asked = new Map<Atom, Asked>();
-  #entries = "";
   #awaitedUntil = -Infinity;
 
   constructor(context: TwinPoolsContext) {
     this.#context = context;
   }
 
-  /** Sets the entries of `groups` that we forward. */
-  configure(entries: readonly GroupOptions[]): void {
-    const texts = entries.map(({ groups, topics, exceptTopics, dispatchers, operations, structs }) =>
-      JSON.stringify(
-        [groups, topics, exceptTopics, dispatchers, operations, structs].map((list) => list?.toSorted()),
-      ),
-    );
-    this.#entries = hashOf(texts.sort().join());
+  /** Call this when a reload may have changed what we forward. */
+  forgetAnswers(): void {
     this.#asked.clear();
   }
 
@@ -132,7 +127,7 @@ export class TwinPools {
    */
   answer(entries: string, receivers: string): Term | undefined {
     const { pool, clock } = this.#context;
-    if (entries !== this.#entries) return undefined;
+    if (entries !== this.#context.entries()) return undefined;
 
     const own = new Set(this.#receivers());
     const count = Math.ceil(receivers.length / HASH_LENGTH);
@@ -169,7 +164,9 @@ export class TwinPools {
     earlier: Promise<TwinState | undefined> | undefined,
   ): Promise<TwinState | undefined> {
     const { pool, to, scope, clock } = this.#context;
-    const question = tuple(...[scope, to, pool, this.#entries, receivers].map((text) => Buffer.from(text)));
+    const question = tuple(
+      ...[scope, to, pool, this.#context.entries(), receivers].map((text) => Buffer.from(text)),
+    );
     const answer = await node.ask("gen_server", "call", [tuple(DUPLICATE_CHECK, bridge), question, ASK_MS]);
     const before = await earlier;
     const doubtedSince = before?.doubtedSince ?? clock.now();
@@ -179,6 +176,16 @@ export class TwinPools {
     if (!isBytes(name) || (reach !== ALL && reach !== SOME)) return undefined;
     return { pool: Buffer.from(name).toString(), doubtedSince: reach === ALL ? undefined : doubtedSince };
   }
+}
+
+/** Equal for entries of `groups` that let the same messages cross. */
+export function hashOfEntries(entries: readonly GroupOptions[]): string {
+  const texts = entries.map(({ groups, topics, exceptTopics, dispatchers, operations, structs }) =>
+    JSON.stringify(
+      [groups, topics, exceptTopics, dispatchers, operations, structs].map((list) => list?.toSorted()),
+    ),
+  );
+  return hashOf(texts.sort().join());
 }
 
 function hashOf(text: string): string {
