@@ -14,6 +14,7 @@ const COUNT = 20;
 const clusters = new Clusters();
 let [shop, first, second, spare]: Beam[] = [];
 let bridge: Bridge;
+let options: BridgeOptions["clusters"];
 let elapsedMs = 0;
 /**
  * Its timers run, but its time stands still, so that a slow machine cannot use up the bridge's first second.
@@ -40,6 +41,7 @@ async function startAndSend(tag: string, more: Partial<BridgeOptions>): Promise<
     { ...route, name: "standby", nodes: [first.node] },
     { ...route, name: "standby", to: "spare", nodes: [spare.node], priority: 1 },
     { ...route, function: "erlang:send/2" },
+    { ...route, function: "timer:sleep/1" },
   ];
   const cluster = async (id: string, ...beams: Beam[]) => ({
     node: "bridge@127.0.0.1",
@@ -53,16 +55,17 @@ async function startAndSend(tag: string, more: Partial<BridgeOptions>): Promise<
     await cluster("shop", shop),
     await cluster("spare", spare),
   ];
+  options = { billing, shop: others[0], spare: others[1] };
   elapsedMs = 0;
   await first.pause();
   bridge = await startRiskyBridge({
-    clusters: { billing, shop: others[0], spare: others[1] },
+    clusters: options,
     routes,
     clock,
     ...more,
   });
   const up = () => bridge.status().targets.filter(({ nodes }) => nodes.some(({ state }) => state === "up"));
-  await expect.poll(() => up().length, SOON).toBe(4);
+  await expect.poll(() => up().length, SOON).toBe(5);
   await shop.eval(`[begin
     [gen_server:cast({Name, ${BRIDGE}}, {${tag}, N}) || Name <- [ledger, room_1, standby]],
     erpc:cast(${BRIDGE}, erlang, send, [functions, {cast, {${tag}, N}}])
@@ -85,6 +88,38 @@ it.each([
   for (const name of SERVERS) await gotAll(first, name, tag);
   for (const beam of [second, spare])
     for (const name of SERVERS) expect(await beam.eval(got(name, tag))).toBe("[]");
+});
+
+it("a stream waits for the first node too", async () => {
+  await startAndSend("stream", {});
+  const request = `[make_ref(), isthmus_stream, run, [alias(), timer, sleep, [0]]]`;
+  await shop
+    .eval(`spawn_request(${BRIDGE}, erpc, execute_call, ${request}, [monitor]), net_adm:ping(${BRIDGE})`)
+    .finally(() => first.resume());
+
+  // The nodes lack the package, so the one that gets the request fails it.
+  const failed = () =>
+    bridge
+      .status()
+      .targets.flatMap(({ nodes }) => nodes.filter(({ failures }) => failures > 0).map(({ node }) => node));
+  await expect.poll(failed).toEqual([first.node]);
+});
+
+it("a burst of casts at a start waits for room, and so does a reload that restarts the bridge's node", async () => {
+  await startAndSend("burst", { limits: { maxRelations: 400 } });
+  await shop
+    .eval(`[erpc:cast(${BRIDGE}, timer, sleep, [20]) || _ <- lists:seq(1, 1000)], net_adm:ping(${BRIDGE})`)
+    .finally(() => first.resume());
+  const { limits } = bridge.router("shop");
+  await expect.poll(() => limits.casts.bytes, { interval: 1 }).toBeGreaterThan(0);
+
+  await bridge.reload({
+    clusters: { ...options, billing: { ...options["billing"], node: "renamed@127.0.0.1" } },
+  });
+  expect(bridge.status().traffic.find(({ name }) => name === "timer:sleep/1")).toMatchObject({
+    messages: 1000,
+  });
+  expect([...limits.dropped]).toEqual([]);
 });
 
 it("after a second, they go to the next node", async () => {

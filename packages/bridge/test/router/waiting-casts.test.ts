@@ -184,3 +184,20 @@ it("a bridge that closes says that it discards them", async () => {
   const warning = two.clusters.log.find(({ message }) => message === "unsent signals discarded");
   expect(warning?.fields).toMatchObject({ receiver: two.billing1.name });
 });
+
+it("a function that hangs delays no cast of another", async () => {
+  await using two = await start();
+  two.cast(200);
+  await two.settled();
+  // The waiting casts now fill all that a hanging function may.
+  two.time.skippedMs += 61_000;
+  await expect.poll(two.refused).toBeGreaterThan(0);
+  await expect.poll(() => two.limits.casts.bytes).toBe(0);
+
+  for (const job of [1, 2, 3]) {
+    two.erpc.cast(BRIDGE, "jobs", "echo", [job]);
+    await two.settled();
+    expect(two.limits.casts.bytes).toBe(0);
+    await expect.poll(() => two.echoed).toHaveLength(job);
+  }
+});

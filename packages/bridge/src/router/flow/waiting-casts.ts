@@ -176,6 +176,13 @@ export class WaitingCasts {
         for (let cast: WaitingCast | undefined = first; cast; cast = cast.next) yield cast.delivery;
   }
 
+  /** Whether a cast from or to one of these clusters is waiting. */
+  waitsFor(clusters: readonly string[]): boolean {
+    for (const { direction } of this.all())
+      if (clusters.includes(direction.from.id) || clusters.includes(direction.to.id)) return true;
+    return false;
+  }
+
   #of({ peer }: Connection): NodeCasts {
     let node = this.#byNode.get(peer);
     if (node === undefined) {
@@ -186,8 +193,15 @@ export class WaitingCasts {
   }
 
   #mayStart(node: NodeCasts, route: Traffic, source: Connection): boolean {
-    const ofRoute = this.isDraining ? 0 : node.open.of(route);
-    const hasRoom = this.#relations.hasRoomForCast(source, ofRoute, node.queued, this.#queued);
+    const { open, queued } = node;
+    const hasRoom = this.#relations.hasRoomForCast(
+      source,
+      route,
+      open.of(route),
+      this.isDraining,
+      queued,
+      this.#queued,
+    );
     return hasRoom || node.isStuck(this.#clock.now());
   }
 
