@@ -5,7 +5,7 @@ import { retire } from "../../src/mirror/retirement.ts";
 const settle = () => new Promise(setImmediate);
 
 /** Starts to retire a mirror that has one connection. `onReleased` is called when later signals may leave. */
-async function startRetiring(isRemote: boolean) {
+async function startRetiring(isRemote: boolean, castsStarted = Promise.resolve()) {
   const outgoing = { sent: 0, backlog: 0 };
   const barriers: (() => void)[] = [];
   const onReleased = vi.fn();
@@ -17,7 +17,11 @@ async function startRetiring(isRemote: boolean) {
 
   void retire({
     from: { isRemote, confirmed, map: { settle: (_remote, until) => until.then(onReleased) } },
-    to: { mirrors: new Map(), direction: () => ({ queues: { drained: async () => undefined } }) },
+    to: {
+      mirrors: new Map(),
+      limits: { casts: { trustedStarted: () => castsStarted } },
+      direction: () => ({ queues: { drained: async () => undefined } }),
+    },
     connection: {},
     clock: new FakeClock(),
     outgoing: () => [outgoing],
@@ -43,4 +47,17 @@ it.each([
 
   expect(onReleased).toHaveBeenCalledOnce();
   expect(barriers).toEqual([]);
+});
+
+it("a mirror outlasts the function casts that its node has sent with full trust", async () => {
+  let start = (): void => undefined;
+  const started = new Promise<void>((resolve) => {
+    start = resolve;
+  });
+  const { barriers } = await startRetiring(false, started);
+  expect(barriers).toEqual([]);
+
+  start();
+  await settle();
+  expect(barriers).toHaveLength(1);
 });
