@@ -82,6 +82,15 @@ it.each([
   expect(savedCopies.bytes).toBe(saved);
 });
 
+it("saves no copy of a broadcast that is little more than a binary", async () => {
+  await using two = await start();
+  two.hold("billing2");
+  const saved = savedCopies.bytes;
+  two.broadcast(Buffer.alloc(20_000));
+  await expect.poll(two.counts).toEqual([1, 0, 1, 1]);
+  expect(savedCopies.bytes).toBe(saved);
+});
+
 it("broadcasts that wait for a node are not read again, and keep their order", async () => {
   await using two = await start();
   const release = two.hold("billing2");
@@ -100,13 +109,15 @@ it("the copies that are saved for a stalled node have a limit, and the node stil
   await using two = await start();
   const release = two.hold("billing2");
   const sent = Array.from({ length: 12 }, (_, n) => Buffer.alloc(1024 * 1024, n));
-  for (const payload of sent) two.broadcast(payload);
+  for (const payload of sent) two.broadcast([payload, rows(20)]);
   await expect.poll(two.counts).toEqual([12, 0, 12, 12]);
+  expect(savedCopies.bytes).toBeGreaterThan(1024 * 1024);
   expect(savedCopies.bytes).toBeLessThanOrEqual(8 * 1024 * 1024);
 
   release();
   await expect.poll(two.counts).toEqual([12, 12, 12, 12]);
-  expect(Buffer.concat(two.payloads[1] as Buffer[]).equals(Buffer.concat(sent))).toBe(true);
+  const binaries = two.payloads[1]!.map((got) => (got as Buffer[])[0]!);
+  expect(Buffer.concat(binaries).equals(Buffer.concat(sent))).toBe(true);
 });
 
 it.each([

@@ -6,7 +6,7 @@
 
 import { runSlice, type Signal } from "@isthmus/core/channel";
 import { SIZES } from "@isthmus/core/internal";
-import { NameList } from "@isthmus/etf/internal";
+import { NameList, tokenEnd } from "@isthmus/etf/internal";
 import type { TermTarget } from "@isthmus/etf/raw";
 import type { Translator } from "../../identity/translator.ts";
 import { CopiedTerm } from "../copied-term.ts";
@@ -14,14 +14,26 @@ import { savedCopies, type WalkResult } from "./saved-copies.ts";
 
 /** Saving a copy costs about as much as reading this many bytes. */
 const MIN_SPARED_BYTES = 8 * 1024;
+/** A body with fewer terms, such as one binary, is read as quickly as it is restored. */
+const MIN_TERMS = 64;
 /** A larger copy would take too long to restore in one step. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024;
 
 /** Returns what the receivers of a message share, or undefined if each of them had better read it. */
-export function sharedCopyFor({ bodyStart, bodyEnd }: Signal, receivers: number): SharedCopy | undefined {
-  const size = bodyEnd - bodyStart;
+export function sharedCopyFor(signal: Signal, receivers: number): SharedCopy | undefined {
+  const size = signal.bodyEnd - signal.bodyStart;
   const isWorthwhile = size * (receivers - 1) >= MIN_SPARED_BYTES && size <= MAX_BODY_BYTES;
-  return isWorthwhile ? new SharedCopy(receivers) : undefined;
+  return isWorthwhile && hasManyTerms(signal) ? new SharedCopy(receivers) : undefined;
+}
+
+/** This decides only how the body is copied. The copier finds out whether it is valid. */
+function hasManyTerms({ bytes, bodyStart, bodyEnd }: Signal): boolean {
+  let at = bodyStart;
+  for (let count = 0; count < MIN_TERMS; count++) {
+    at = tokenEnd(bytes, at, bodyEnd);
+    if (at < 0 || at >= bodyEnd) return false;
+  }
+  return true;
 }
 
 /** The readings of one message's body, one for each kind of receiver. */
