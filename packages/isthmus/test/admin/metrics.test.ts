@@ -162,3 +162,22 @@ it("the metrics count abandoned calls and omitted reports", async () => {
   expect(lines).toContain('isthmus_calls_abandoned_total{from="shop",to="billing",name="orders"} 1');
   expect(lines).toContain('isthmus_failure_reports_omitted_total{from="shop",to="billing",name="orders"} 3');
 });
+
+it("a node's failures do not fall when a reload removes one of its routes, or brings it back", async () => {
+  const metrics = new Metrics();
+  const [target] = RUNNING.bridge.targets;
+  const scrape = async (failuresByRoute) => {
+    const targets = Object.entries(failuresByRoute).map(([name, failures]) => ({
+      ...target,
+      name,
+      nodes: [{ ...target.nodes[0], failures }],
+    }));
+    const lines = await collect(metrics, { ...RUNNING, bridge: { ...RUNNING.bridge, targets } });
+    return lines.find((line) => line.startsWith("isthmus_node_call_failures_total{")).split(" ")[1];
+  };
+
+  expect(await scrape({ orders: 7, stock: 2 })).toBe("9");
+  expect(await scrape({ stock: 3 })).toBe("10");
+  expect(await scrape({ orders: 1, stock: 3 })).toBe("11");
+  expect(await scrape({ orders: 1, stock: 1 })).toBe("12");
+});
