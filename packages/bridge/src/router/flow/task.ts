@@ -22,6 +22,19 @@ export interface Wait {
  */
 export type Progress = "done" | "unfinished" | Wait;
 
+/** Wraps a task's step, so that `end` is called once its last step is done or has thrown. */
+export function untilDone(step: () => Progress, end: () => void): () => Progress {
+  return () => {
+    let progress: Progress = "done";
+    try {
+      progress = step();
+      return progress;
+    } finally {
+      if (progress === "done") end();
+    }
+  };
+}
+
 /**
  * Determines how a task is ordered:
  * - A pid: the task follows the earlier tasks of that process.

@@ -21,7 +21,7 @@ import { Outstanding } from "./outstanding.ts";
 import { TICK_MS } from "./pace.ts";
 import { Accounts } from "./payer.ts";
 import { onHeap, queueMemory } from "./queue-memory.ts";
-import { type Progress, TASK_BYTES } from "./task.ts";
+import { type Progress, TASK_BYTES, untilDone } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** When none of a node's casts has ended for this long, something hangs, and waiting will not help. */
@@ -136,16 +136,7 @@ export class WaitingCasts {
       this.#queued += change;
     };
     count(1);
-
-    return () => {
-      let progress: Progress = "done";
-      try {
-        progress = step();
-        return progress;
-      } finally {
-        if (progress === "done") count(-1);
-      }
-    };
+    return untilDone(step, () => count(-1));
   }
 
   /** How many casts of the same node and route have passed their lane, and have not ended. */

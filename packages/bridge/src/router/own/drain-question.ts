@@ -6,7 +6,7 @@ import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
 import { atom, type Pid } from "@isthmus/etf";
 import { belongsTo } from "../delivery.ts";
-import type { Progress } from "../flow/task.ts";
+import { type Progress, untilDone } from "../flow/task.ts";
 import { stateOf } from "../state-of.ts";
 
 const DRAIN = atom("isthmus_drain");
@@ -30,14 +30,5 @@ export function answerDrainQuestion(source: Connection, { from, ref }: Signal): 
 export function countWhileQueued(target: Connection, step: () => Progress): () => Progress {
   const state = stateOf(target);
   state.openFunctions++;
-
-  return () => {
-    let progress: Progress = "done";
-    try {
-      progress = step();
-      return progress;
-    } finally {
-      if (progress === "done") state.openFunctions--;
-    }
-  };
+  return untilDone(step, () => state.openFunctions--);
 }
