@@ -8,7 +8,7 @@
 %%
 %%     values   {Alias, [Number, Confirm | Values]}   the batches are numbered from 0
 %%     more     {'$more', Alias, Count}               the reader has taken Count more batches, and is still reading
-%%     stop     {'$more', Alias, -1}                  a bridge sends this when the reader's monitor has gone
+%%     stop     {'$more', Alias, -1}                  the reader has timed out, or a bridge has seen its monitor go
 %%     end      the call's result                     the number of batches, or <<"stalled">>
 %%
 %% The reader sends `more' after a batch whose Confirm is true. It checks each number and the total, so it notices any gap.
@@ -110,7 +110,7 @@ reduce(Produce, {cont, _} = First, Reducer) ->
 %% read a file or run a fun.
 -spec run(reference(), module(), atom(), [term()]) -> non_neg_integer() | binary().
 run(Alias, M, F, Args) ->
-    isthmus_stream_sender:run(Alias, fun() ->
+    isthmus_stream_sender:run(Alias, {M, F, length(Args)}, fun() ->
         Source = apply(M, F, Args),
         is_source(Source) orelse error({not_a_stream, ?NO_STREAM_ADVICE}),
         Source(?MODULE, open)
@@ -131,7 +131,7 @@ open(Bridge, M, F, Args) when is_atom(Bridge), is_atom(M), is_atom(F), is_intege
 open(_Bridge, _M, _F, _Args) ->
     error(badarg).
 
-%% Waits for the next value. A failure has the class and reason that erpc:call/5 would have raised.
+%% Waits for the next value. A failure ends the stream, and has the class and reason that erpc:call/5 would have raised.
 -spec next(reader(), timeout()) -> {value, term(), reader()} | done | {error, error | exit | throw, term()}.
 next(#reader{values = [Value | Rest], confirmed_at = ConfirmedAt} = Reader, _Timeout) ->
     Taken = Reader#reader{values = Rest},
@@ -153,6 +153,8 @@ next(#reader{alias = Alias, request = Request, result = Result, received = Recei
         {'DOWN', Request, _, _, Reason} ->
             ending(Reason, Result, Received)
     after Timeout ->
+        %% Without this, the bridge would take the timeout for a halt, which is no failure.
+        _ = is_pid(Reader#reader.sender) andalso erlang:send(Reader#reader.sender, {'$more', Alias, -1}, [noconnect]),
         {error, error, {erpc, timeout}}
     end.
 

@@ -4,7 +4,7 @@
 %% now as one batch, so no value waits for another, and batches grow when the reader is the slower one. The source has its
 %% mailbox to itself, so it learns of a stop from a shared flag.
 -module(isthmus_stream_sender).
--export([run/2]).
+-export([run/3]).
 
 %% A batch has at most this size, or one larger value. Each value counts as at least MIN_BYTES, so it has at most 256.
 -define(BATCH_BYTES, 65536).
@@ -20,6 +20,7 @@
 
 -record(sender, {
     alias :: reference(),
+    function :: mfa(),
     source :: pid(),
     shared :: atomics:atomics_ref(),
     %% Undefined until the function has returned its source.
@@ -44,13 +45,13 @@
 -type start() :: fun(() -> {Produce :: fun((offer()) -> term()), StallTimeout :: timeout()}).
 -type result() :: Batches :: non_neg_integer() | binary().
 
--spec run(reference(), start()) -> result().
-run(Alias, Start) when is_reference(Alias) ->
+-spec run(reference(), mfa(), start()) -> result().
+run(Alias, Function, Start) when is_reference(Alias) ->
     process_flag(trap_exit, true),
     monitor_node(node(Alias), true),
     {Sender, Shared} = {self(), atomics:new(2, [])},
     Source = spawn_link(fun() -> exit({shutdown, {Shared, produce(Sender, Shared, Start)}}) end),
-    serve(#sender{alias = Alias, source = Source, shared = Shared}).
+    serve(#sender{alias = Alias, function = Function, source = Source, shared = Shared}).
 
 %% ---- the source
 
@@ -108,7 +109,10 @@ serve(#sender{alias = Alias, source = Source, shared = Shared, values = Values, 
     after Timeout ->
         case S#sender.has_room of
             true -> serve(send(S));
-            false -> stop(S), <<"stalled">>
+            false ->
+                warn("was stopped, because its reader took nothing for ~b ms", S#sender.stall_timeout, S),
+                stop(S),
+                <<"stalled">>
         end
     end.
 
@@ -164,7 +168,7 @@ await_exit(#sender{source = Source, shared = Shared} = S) ->
             check_exit(Reason, S);
         {Shared, kill} ->
             exit(Source, kill),
-            logger:warning("A stream's source was killed, because it had not ended ~b ms after its reader had gone", [?SHUTDOWN_MS]);
+            warn("was killed, because its source had not ended ~b ms after its reader had gone", ?SHUTDOWN_MS, S);
         {Shared, started, _} ->
             erlang:send_after(?SHUTDOWN_MS, self(), {Shared, kill}),
             await_exit(S);
@@ -173,3 +177,6 @@ await_exit(#sender{source = Source, shared = Shared} = S) ->
         _ ->
             await_exit(S)
     end.
+
+-spec warn(string(), pos_integer(), #sender{}) -> ok.
+warn(What, Ms, #sender{function = {M, F, A}}) -> logger:warning("The stream of ~ts:~ts/~b " ++ What, [M, F, A, Ms]).

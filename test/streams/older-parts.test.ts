@@ -36,7 +36,7 @@ it("a node without the package fails with an error that names the package", asyn
   expect(await shop.eval(IN_ERLANG)).toContain("may lack isthmus_beam");
   for (const client of [await scene.client("a_web", "web"), await scene.client("billing1", "billing")]) {
     const { error } = await read(client.stream("Billing.Api", "numbers", [3], LONG));
-    expect(error.message).toContain("must have isthmus_beam");
+    expect(error.message).toContain("needs isthmus_beam");
   }
 });
 
@@ -64,5 +64,5 @@ it("a bridge of the previous release denies a stream, and the error names that c
   expect(await shop.eval(IN_ERLANG)).toMatch(/has not run.* older than 0\.13\.0/);
   const client = await scene.client("a_web", "web");
   const { error } = await read(client.stream("Billing.Api", "numbers", [3], LONG));
-  expect(error.message).toContain("so must every bridge");
+  expect(error.message).toContain("bridges of that version");
 });

@@ -154,8 +154,12 @@ describe.each([
       {:value, 1, reader} = :isthmus_stream.next(reader, 60_000)
       {:isthmus_stream.next(reader, 10), :isthmus_stream.close(reader)}`;
     expect(await elixir(shop, first)).toBe("{{:error, :error, {:erpc, :timeout}}, :ok}");
-    const { error } = await read(clients["direct"]!.stream("Billing.Api", "hangs", [id], { timeoutMs: 100 }));
-    expect(error.code).toBe("CALL_TIMEOUT");
+    for (const client of Object.values(clients)) {
+      const { error } = await read(client.stream("Billing.Api", "hangs", [id], { timeoutMs: 500 }));
+      expect(error.code).toBe("CALL_TIMEOUT");
+    }
+    const ofHangs = () => bridge.status().traffic.filter(({ name }) => name.includes("hangs"));
+    await expect.poll(() => ofHangs().reduce((sum, { abandoned }) => sum + abandoned, 0)).toBe(2);
 
     await expectNoSender();
     expect(await count(id, "closed")).toBe(0);

@@ -250,6 +250,7 @@ describe("a stream ends, and its source is told to stop", () => {
     await event(stream, scene);
     expect(await scene.message()).toEqual(tuple(MORE, stream.there, STOP));
     if (reason !== undefined) expect(await scene.next()).toBe(atom(reason));
+    expect(scene.clusters.denied).toHaveLength(reason === undefined ? 0 : 1);
   });
 
   it.each<[string, (scene) => Term]>([
@@ -361,6 +362,18 @@ it("the status and the tap show the function, and count a halt as a success with
   expect(scene.clusters.bridge.status().lateAnswers).toBe(0);
   expect(scene.clusters.denied).toEqual([]);
   expect(tapped.slice(0, 2)).toEqual(["api:rows/1 api:rows(1)", "api:rows/1 [a, b]"]);
+});
+
+it("a reader's timeout is a failure, also after the first value", async () => {
+  const scene = await start();
+  const stream = await scene.open();
+  stream.send(1);
+  await scene.next();
+  stream.more(STOP);
+  expect(await scene.message()).toEqual(tuple(MORE, stream.there, STOP));
+  stream.end();
+  await scene.next();
+  expect(scene.traffic()).toMatchObject({ successful: 0, abandoned: 1 });
 });
 
 it("a reader that leaves before the first value has given up, as a caller would", async () => {

@@ -179,6 +179,8 @@ export class StreamReader {
   #timeOut(): void {
     const timeoutMs = this.#timeoutMs;
     const text = `${this.#what} has sent no value for ${timeoutMs} ms. Check the function, or raise timeoutMs. It may have run.`;
+    // Without this, a bridge would take the timeout for a halt, which is no failure.
+    this.#send(STREAM_PROTOCOL.stop);
     this.#stopping.abort(new IsthmusError("CALL_TIMEOUT", text, { context: { timeoutMs } }));
   }
 

@@ -88,7 +88,14 @@ export function admitMore(context: RouterContext, delivery: Delivery): boolean |
 
   const monitor = direction.from.monitors.find(stream.monitor);
   // A reader confirms batches until it has seen the end.
-  if (monitor?.call !== stream.call || monitor.state !== "active") return false;
+  if (monitor?.call !== stream.call || monitor.state !== "active" || !stream.call.isOpen) return false;
+  // Another site's bridge must learn of a timeout too, so this is forwarded like a confirmation.
+  if (count === STREAM_PROTOCOL.stop) {
+    stream.call.timeOut();
+    delivery.isMore = true;
+    return true;
+  }
+
   const now = context.clock.now();
   if (count === 0 && now < (stream.quietUntil ?? 0)) return false;
   if (count >= 0 && stream.credit + count <= STREAM_PROTOCOL.windowBatches) {
@@ -113,10 +120,13 @@ export function admitMore(context: RouterContext, delivery: Delivery): boolean |
 export function endIfUnrouted(context: RouterContext, direction: Direction, stream: OpenStream): void {
   const { policy, from } = direction;
   const monitor = from.monitors.find(stream.monitor);
-  if (policy.trusted || monitor?.call !== stream.call) return;
-  if (policy.rpc(stream.call.mfa!, monitor.source.peer.text, monitor.target.peer.text, OPERATION.CALL))
-    return;
+  if (policy.trusted || monitor?.call !== stream.call || !stream.call.isOpen) return;
+  const [node, target] = [monitor.source.peer.text, stream.call.mfa!];
+  if (policy.rpc(target, node, monitor.target.peer.text, OPERATION.CALL)) return;
 
+  const reason = "a reload has removed the route of an open stream";
+  const record = { cluster: from.id, to: direction.to.id, node, operation: "call", target, reason };
+  context.audit.deny(record, stream.call.traffic?.name, VERDICT.DENIED, "stream");
   stream.call.isAwaited = false;
   breakRelation(context, monitor, REFUSED);
 }
