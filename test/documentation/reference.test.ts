@@ -54,24 +54,30 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   ],
 ];
 
+/** Several codes end with this advice, which the page has once. */
+const MAY_HAVE_RUN = " The request may have run, so repeat it only if running it twice does no harm.";
+
 function errors(): string {
   const groups = new Map(ONLY_NAMED.map(([title]): [string, string[]] => [title, []]));
-  const [entries, harmless]: [string[], string[]] = [[], []];
+  const [entries, harmless, mayHaveRun]: [string[], string[], string[]] = [[], [], []];
   for (const [code, set] of errorFacts()) {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
     const isHarmless = facts.every(({ advice }) => advice === "No action is needed.");
     if (isHarmless) harmless.push(code);
     else if (title !== undefined) groups.get(title)!.push(code);
-    else
-      entries.push(
-        `\`${code}\`: ${facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ")}`,
-      );
+    else {
+      const text = facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ");
+      if (text.includes(MAY_HAVE_RUN)) mayHaveRun.push(code);
+      entries.push(`\`${code}\`: ${text.replace(MAY_HAVE_RUN, "")}`);
+    }
   }
   groups.set("No action is needed", harmless);
   return `# Errors
 
 \`isthmus explain CODE\` prints what a code means and how to fix the problem. It also knows the [further codes](#further-codes), which this page only lists.
+
+A failed request [may have run](../nodejs/client-guide.md#errors), so repeat it only if running it twice does no harm. That applies above all to ${named(mayHaveRun)}.
 
 ${list(entries)}
 ## Further codes
@@ -104,7 +110,12 @@ function log(): string {
   const withAdvice = (taken: readonly string[]): string => {
     const obvious = taken.filter((one) => OBVIOUS_ADVICE.test(messages.get(one)!.advice));
     const others = taken.filter((one) => !obvious.includes(one));
-    const entries = list(others.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
+    const byAdvice = new Map<string, string[]>();
+    for (const one of others) {
+      const { advice } = messages.get(one)!;
+      byAdvice.set(advice, [...(byAdvice.get(advice) ?? []), one]);
+    }
+    const entries = list(Array.from(byAdvice, ([advice, alike]) => `${named(alike)}: ${advice}`));
     return `${entries}\nFor these, start with the line's fields: ${named(obvious)}.\n`;
   };
   return `# Log messages
