@@ -164,6 +164,13 @@ describe("a changed part has the type of the old value", () => {
     expect(sent(value)).toContain('options: [{:gift, false}, {:paper, "red"}]');
   });
 
+  it("a module may be written with its prefix, as a value or as a key", () => {
+    const job = received({ module: atom("Elixir.MyApp.Order") });
+    job.module = "Elixir.MyApp.Gift";
+    expect(sent(job)).toBe("%{module: MyApp.Gift}");
+    expect(toTerm({ "Elixir.MyApp.Gift": 1 })).toEqual(toTerm({ "MyApp.Gift": 1 }));
+  });
+
   it("in a list whose elements have moved, and in a map with other keys", () => {
     const list = received([atom("a"), "b", float(1), 2]);
     expect(sent(list.reverse())).toBe('[2, 1.0, "b", :a]');
