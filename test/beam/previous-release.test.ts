@@ -1,19 +1,15 @@
-// Sites, clients and workers can be upgraded one at a time, in any order. upgrade.nightly.test.ts does the
-// same for the bridges of a pool and `Isthmus.Pool`.
+// Sites, clients and workers can be upgraded one at a time, in any order. upgrade.nightly.test.ts rolls
+// a pool and two sites under load.
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { start } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
 import { requireOtp } from "../support/peers.ts";
-import { buildReleasedClient, releasedSources } from "../support/released-command.ts";
-import { type Release, ServiceScene } from "./service-scene.ts";
+import { releasedSources } from "../support/released-command.ts";
+import { clientOf, ServiceScene } from "./service-scene.ts";
 import { root, scratch, shell } from "./tools.ts";
 
 const PLAIN = "service_probe:plain/2";
-
-async function clientOf(release: Release, folder: string): Promise<string> {
-  return release === "today" ? join(root, "packages/client/dist/index.js") : buildReleasedClient(folder);
-}
 
 describe.each([
   ["today", "previous"],

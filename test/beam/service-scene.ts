@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
@@ -7,10 +7,10 @@ import { BridgeCommands, command, type Started, start } from "../support/bridge-
 import { startElixirBeam } from "../support/elixir-beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 import { type OtpRelease, requireOtp } from "../support/peers.ts";
-import { buildReleasedCommand } from "../support/released-command.ts";
+import { buildReleasedClient, buildReleasedCommand, releasedSources } from "../support/released-command.ts";
 import { root } from "./tools.ts";
 
-const SOURCES = ["beam/src/isthmus_pool.erl", "beam/src/isthmus_drain.erl", "test/beam/service_probe.erl"];
+const ERLANG_SOURCES = ["beam/src/isthmus_pool.erl", "beam/src/isthmus_drain.erl"];
 const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"];
 
 export type Release = "today" | "previous";
@@ -37,30 +37,42 @@ export class ServiceScene {
     onTestFinished(() => epmd.stop());
     onTestFinished(() => scene.files.stop());
 
-    const sources = SOURCES.map((path) => join(root, path));
+    const sources = [...ERLANG_SOURCES, "test/beam/service_probe.erl"].map((path) => join(root, path));
     execFileSync(requireOtp(otp).erlc, ["-Werror", "-o", scene.files.folder, ...sources]);
     return scene;
   }
 
-  /** Starts a node of the cluster that its name begins with. */
-  async node(name: string, { hidden = false, hasElixir = name.startsWith("shop") } = {}): Promise<Beam> {
+  /** Starts a node of the cluster that its name begins with. `release` is that of its Mix package. */
+  async node(
+    name: string,
+    { hidden = false, hasElixir = name.startsWith("shop"), release = "today" as Release } = {},
+  ): Promise<Beam> {
+    const home = release === "today" ? root : releasedSources(this.files.folder);
+    const modules = release === "today" ? this.files.folder : this.#compile(home);
     const options = {
       name: `${name}@127.0.0.1`,
       cookie: `cookie_of_${name.slice(0, -1)}`,
       epmdPort: this.epmdPort,
       otp: this.#otp,
       hidden,
-      args: ["-pa", this.files.folder],
+      args: ["-pa", modules, "-pz", this.files.folder],
       env: { JOURNAL: this.journal },
     };
     const node = hasElixir
       ? await startElixirBeam(
           options,
-          ELIXIR_SOURCES.map((path) => join(root, path)),
+          ELIXIR_SOURCES.map((path) => join(home, path)),
         )
       : await startBeam(options);
     onTestFinished(() => node.stop());
     return node;
+  }
+
+  #compile(home: string): string {
+    const modules = join(home, "ebin");
+    mkdirSync(modules, { recursive: true });
+    execFileSync(requireOtp(this.#otp).erlc, ["-o", modules, ...ERLANG_SOURCES], { cwd: home });
+    return modules;
   }
 
   /** The entry of a cluster with `count` nodes. The bridge `a` has the node `a_shop` in the shop. */
@@ -92,6 +104,11 @@ export class ServiceScene {
   ran(): Set<string> {
     return new Set(readFileSync(this.journal, "utf8").split("\n"));
   }
+}
+
+/** The module that a program imports to get a release's client. */
+export async function clientOf(release: Release, folder: string): Promise<string> {
+  return release === "today" ? join(root, "packages/client/dist/index.js") : buildReleasedClient(folder);
 }
 
 /** Waits until `count` bridges serve a function of `service_probe`. */
