@@ -69,6 +69,13 @@ describe.each(["function", "server"] as const)("the large answers of a %s", (kin
   });
 });
 
+it("a caller that never answers a marker cannot make the bridge keep all its answers", async () => {
+  await using two = await start("function", Buffer.alloc(100));
+  two.shop1.serve("isthmus_barrier", {});
+  for (let round = 0; round < 30; round++) await Promise.all(Array.from({ length: 500 }, () => two.call()));
+  expect(two.counts().successful).toBeGreaterThanOrEqual(5000);
+});
+
 it("a result that waits and is then dropped never counts as a success", async () => {
   await using two = await start("function", Buffer.alloc(500_000));
   two.reader.pause();

@@ -22,6 +22,8 @@ import type { Call, Fate } from "./call.ts";
 const MARKER_MS = 100;
 /** With a longer round trip, a caller can well give up while its answer is on the way. */
 const DISTANT_MS = 250;
+/** How many answers may wait for their marker. A node that registers the marker's name never answers one. */
+const MAX_MARKED = 10_000;
 
 interface Answer {
   /** The key of the caller's monitor. */
@@ -44,6 +46,8 @@ export class UnreadAnswers {
   #unmarked: Answer[] = [];
   /** The answer that is being written, and the connection's newest frame before it. */
   #writing: { readonly answer: Answer; readonly newest: Answer["frame"] } | undefined;
+  /** How many answers have a marker behind them that the node has not read. */
+  #marked = 0;
   #markersSent = 0;
   #markersRead = 0;
   #markedAt = Number.NEGATIVE_INFINITY;
@@ -115,7 +119,7 @@ export class UnreadAnswers {
   #mayBeLate(bytes: number): boolean {
     const { sent, backlog, isBeam } = this.#connection;
     // A node that is not a BEAM would not answer a marker.
-    if (!isBeam) return false;
+    if (!isBeam || this.#marked + this.#unmarked.length >= MAX_MARKED) return false;
     const unreadBytes = sent + backlog + bytes - this.#readBytes;
     return unreadBytes > THRESHOLDS.behindBytes || (this.#roundTrips.ms ?? 0) > DISTANT_MS;
   }
@@ -135,10 +139,12 @@ export class UnreadAnswers {
     const ahead = this.#unmarked.filter((answer) => !isPassed(answer));
     this.#unmarked = this.#unmarked.filter(isPassed);
     for (const answer of ahead) answer.nextMarker = number;
+    this.#marked += ahead.length;
     this.#markedAt = this.#clock.now();
 
     this.#monitors.monitor(BARRIER, () => {
       this.#markersRead = number;
+      this.#marked -= ahead.length;
       this.#readBytes = sent + backlog;
       // A caller that gave up before its spawn reply sends its demonitor only when it has seen that reply.
       if (ahead.length > 0) this.#clock.after(MARKER_MS, () => this.#settleAll(ahead));
