@@ -376,6 +376,16 @@ it("a reader's timeout is a failure, also after the first value", async () => {
   expect(scene.traffic()).toMatchObject({ successful: 0, abandoned: 1 });
 });
 
+it("no value crosses after a reader's timeout, even if the source has not heard of it", async () => {
+  const scene = await start();
+  const stream = await scene.open();
+  stream.more(STOP);
+  await scene.message();
+  stream.send(1);
+  stream.end();
+  expect((await scene.next()).elements[1]).toBe(RETURN);
+});
+
 it("a reader that leaves before the first value has given up, as a caller would", async () => {
   const scene = await start();
   (await scene.open()).halt();

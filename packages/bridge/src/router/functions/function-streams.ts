@@ -92,6 +92,7 @@ export function admitMore(context: RouterContext, delivery: Delivery): boolean |
   // Another site's bridge must learn of a timeout too, so this is forwarded like a confirmation.
   if (count === STREAM_PROTOCOL.stop) {
     stream.call.timeOut();
+    stream.call.isAwaited = false;
     delivery.isMore = true;
     return true;
   }
