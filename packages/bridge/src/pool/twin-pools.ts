@@ -180,11 +180,11 @@ export class TwinPools {
 
 /** Equal for entries of `groups` that let the same messages cross. */
 export function hashOfEntries(entries: readonly GroupOptions[]): string {
-  const texts = entries.map(({ groups, topics, exceptTopics, dispatchers, operations, structs }) =>
-    JSON.stringify(
-      [groups, topics, exceptTopics, dispatchers, operations, structs].map((list) => list?.toSorted()),
-    ),
-  );
+  const texts = entries.map((entry) => {
+    const { groups, topics, exceptTopics, dispatchers, operations, structs, maxBytes, rate } = entry;
+    const lists = [groups, topics, exceptTopics, dispatchers, operations, structs];
+    return JSON.stringify([...lists.map((list) => list?.toSorted()), maxBytes, rate?.perSecond, rate?.burst]);
+  });
   return hashOf(texts.sort().join());
 }
 
