@@ -122,6 +122,18 @@ it("a burst of casts at a start waits for room, and so does a reload that restar
   expect([...limits.dropped]).toEqual([]);
 });
 
+it.each(["billing", "shop"])("casts that outlast the drain of a reload in %s run after it", async (id) => {
+  await startAndSend(`outlast_${id}`, { limits: { maxRelations: 400 } });
+  await shop
+    .eval(`[erpc:cast(${BRIDGE}, timer, sleep, [100]) || _ <- lists:seq(1, 1000)], net_adm:ping(${BRIDGE})`)
+    .finally(() => first.resume());
+  const started = () => bridge.status().traffic.find(({ name }) => name === "timer:sleep/1")?.messages;
+  await expect.poll(started, { interval: 1 }).toBeGreaterThanOrEqual(100);
+
+  await bridge.reload({ clusters: { ...options, [id]: { ...options[id], node: "renamed@127.0.0.1" } } }, 0);
+  await expect.poll(started, { timeout: 30_000 }).toBe(1000);
+});
+
 it("after a second, they go to the next node", async () => {
   try {
     await startAndSend("late", {});

@@ -99,6 +99,20 @@ it("so do reloads that rename the pool", async () => {
   expect(await shop.eval(CARRIERS)).toBe(names("a"));
 });
 
+it("callers notice nothing when all bridges are renamed at once", async () => {
+  const billing = await subscriber();
+  await billing.eval("pool_load:serve()");
+  const services = exported([billing.node]);
+  const pool = [await inPool("blue", "a", services), await inPool("blue", "b", services)];
+  await formed(pool);
+
+  await shop.eval("pool_load:start(both, 60)");
+  await Promise.all(pool.map((bridge) => bridge.reload({ ...services, pool: { name: "green" } })));
+  await sleep(CLAIMS_MS);
+  expect(await shop.eval("pool_load:stop()")).toMatch(/^\[\d{2,},0,0,\[\]\]$/);
+  await eventually(shop, `length(${CARRIERS})`, 1);
+});
+
 it("only one of two pools announces the groups to a node that meets both at once", async () => {
   const billing = await subscriber();
   await Promise.all([inPool("blue", "a"), inPool("green", "b")]);
@@ -116,6 +130,13 @@ it("pools that forward different topics do not wait for each other", async () =>
     await inPool(topic, topic, { groups: [entry] });
   }
   await eventually(shop, PUBSUB_CARRIERS, names("a", "b"));
+});
+
+it("neither do pools of which one allows only smaller broadcasts", async () => {
+  await subscriber();
+  await inPool("strict", "a", { groups: groups.map((entry) => ({ ...entry, maxBytes: 100 })) });
+  await inPool("generous", "b");
+  await eventually(shop, CARRIERS, names("a", "b"));
 });
 
 it("neither do pools whose files at the other site accept different topics", async () => {

@@ -76,6 +76,8 @@ export class WaitingCasts {
   bytes = 0;
   /** Set when the bridge stops. Casts may then use the room of calls too, because the rest will be lost. */
   isDraining = false;
+  /** Set while a reload applies. A node that it restarts frees the whole share, but takes no casts yet. */
+  isHeld = false;
   readonly #relations: RelationLimit;
   readonly #room: FragmentRoom;
   readonly #clock: Clock;
@@ -205,7 +207,7 @@ export class WaitingCasts {
   #step(node: NodeCasts): boolean {
     for (const [route, lane] of node.lanes) {
       const { delivery, forward, onStart, next } = lane.first;
-      if (!this.#mayStart(node, route, delivery.source)) continue;
+      if (this.isHeld || !this.#mayStart(node, route, delivery.source)) continue;
 
       node.lanes.delete(route);
       if (next !== undefined) {
