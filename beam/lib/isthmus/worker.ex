@@ -58,6 +58,11 @@ defmodule Isthmus.Worker do
   seconds, or later if the queue is still getting shorter. The calls that are still queued fail with
   `{:not_started, :no_workers}`, unless the pool is restarted within half a second of its exit.
 
+  A stopping program does not wait for work that a handler has left running in the background. SIGTERM ends a busy
+  handler under `tsx`, and closes Playwright's browser unless you launch it with `handleSIGTERM: false`. When the pool
+  stops a program, it also ends its descendants, but a program that crashes or exits by itself can leave a detached
+  process behind, such as Puppeteer's browser.
+
   ## Failures
 
   A pool keeps one queue, and a program takes the next call when its previous handler has returned or yielded. In the
