@@ -3,7 +3,7 @@
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import { shippedWith } from "../plan/standard-modules.ts";
 import type { Untrusted } from "../plan/untrusted-clusters.ts";
-import { CanonicalTerm } from "./canonical-term.ts";
+import { CanonicalTerm, TAG } from "./canonical-term.ts";
 
 /**
  * An exit reason with more terms than this is treated as a crash, because searching all of it would block the
@@ -80,5 +80,20 @@ function isRecord(): boolean {
   const { mark, firstAtom } = term;
   const isEntry = term.tuple() === 4 && (term.skip(3).length >= 0 || term.hitLimit);
   term.goTo(mark);
-  return !isEntry && firstAtom !== undefined && shippedWith(firstAtom.text) === undefined;
+  const isCall = firstAtom === undefined || shippedWith(firstAtom.text) !== undefined || callsServer();
+  return !isEntry && !isCall;
+}
+
+/**
+ * Whether the list in the next term starts with a pid or an Elixir name. Libraries report a failed call as
+ * OTP does, and `{DBConnection.Holder, :checkout, [pool, options]}` has a query's parameters. The position
+ * does not change.
+ */
+function callsServer(): boolean {
+  const { mark } = term;
+  term.tuple();
+  const hasArguments = term.skip(2).tag === TAG.LIST && term.head() > 1;
+  const isServer = hasArguments && (term.tag === TAG.PID || term.atom?.text.startsWith("Elixir.") === true);
+  term.goTo(mark);
+  return isServer;
 }

@@ -106,6 +106,12 @@ describe("the reason of a crash", () => {
     expect(cleaned(termOf(text))).toEqual(written(tuple(kind!, [])));
   });
 
+  it.each([pid, atom("Elixir.Billing.Repo")])("is seen in a library's failed call to %s", (pool) => {
+    const options = [tuple(atom("cast_params"), [Buffer.from("secret")])];
+    const checkout = tuple(atom("Elixir.DBConnection.Holder"), atom("checkout"), [pool, options]);
+    expect(cleaned(tuple(atom("shutdown"), checkout))).toEqual(written(tuple(atom("shutdown"), [])));
+  });
+
   it("is searched within a limit", () => {
     const long = tuple(
       atom("orders"),

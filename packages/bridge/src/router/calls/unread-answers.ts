@@ -22,7 +22,7 @@ import type { Call, Fate } from "./call.ts";
 const MARKER_MS = 100;
 /** With a longer round trip, a caller can well give up while its answer is on the way. */
 const DISTANT_MS = 250;
-/** How many answers may wait for their marker. A node that registers the marker's name never answers one. */
+/** How many markers and answers may be unconfirmed. A node that registers the marker's name confirms none. */
 const MAX_MARKED = 10_000;
 
 interface Answer {
@@ -46,7 +46,7 @@ export class UnreadAnswers {
   #unmarked: Answer[] = [];
   /** The answer that is being written, and the connection's newest frame before it. */
   #writing: { readonly answer: Answer; readonly newest: Answer["frame"] } | undefined;
-  /** How many answers have a marker behind them that the node has not read. */
+  /** The number of markers that the node has not read, and of the answers ahead of them. */
   #marked = 0;
   #markersSent = 0;
   #markersRead = 0;
@@ -139,12 +139,12 @@ export class UnreadAnswers {
     const ahead = this.#unmarked.filter((answer) => !isPassed(answer));
     this.#unmarked = this.#unmarked.filter(isPassed);
     for (const answer of ahead) answer.nextMarker = number;
-    this.#marked += ahead.length;
+    this.#marked += 1 + ahead.length;
     this.#markedAt = this.#clock.now();
 
     this.#monitors.monitor(BARRIER, () => {
       this.#markersRead = number;
-      this.#marked -= ahead.length;
+      this.#marked -= 1 + ahead.length;
       this.#readBytes = sent + backlog;
       // A caller that gave up before its spawn reply sends its demonitor only when it has seen that reply.
       if (ahead.length > 0) this.#clock.after(MARKER_MS, () => this.#settleAll(ahead));
