@@ -24,7 +24,7 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   ],
   [
     "A command could not finish, and has printed why",
-    /^(ELIXIR_\w+|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|(CONFORM|STATUS)_UNREACHABLE)$/,
+    /^(ELIXIR_\w+|FILE_UNUSABLE|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|(CONFORM|STATUS)_UNREACHABLE)$/,
   ],
   ["A term is invalid or exceeds one of the codec's limits", /^ETF_/],
   ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
@@ -41,21 +41,37 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
     "Your code called the library at the wrong time, for example after closing a node",
     /^(CLUSTER_STOPPED|HANDSHAKE_OUT_OF_ORDER|NODE_CLOSED|NODE_IS_SELF|PROCESS_DEAD|RAISED)$/,
   ],
+  [
+    "A process of `@isthmus/core` could not do what your code asked for",
+    /^(NAME_TAKEN|PROCESS_LIMIT|RECEIVE_TIMEOUT|SPAWN_REFUSED|SYS_REFUSED|TEXT_EXPECTED)$/,
+  ],
   ["Another problem with epmd", /^EPMD_(?!UNREACHABLE|NAME_TAKEN)/],
   [
     "Another problem in the handshake",
     /^HANDSHAKE_(?!CLOSED|COOKIE_REJECTED|NAME_MISMATCH|NOT_ALLOWED|PEER_SPEAKS_TLS)/,
   ],
   ["Another problem with a trunk", /^TRUNK_(?!AUTHENTICATION|DENIED|UNREACHABLE)/],
+  ["Another problem with TLS", /^TLS_(CLOSED|NEGOTIATION_FAILED)$/],
   ["A mirror could not start", /^MIRROR_/],
+  ["An address or a port cannot be used", /^(ADMIN_)?LISTEN_FAILED$/],
   [
     "Discovery or `isthmus form` could not reach a service or a node",
-    /^(CONNECT_\w+|DISCONNECT_FAILED|HTTP_\w+|LOCAL_NODE_\w+|STRATEGY_FAILED)$/,
+    /^(CONNECT_\w+|DISCONNECT_FAILED|DISCOVERY_FAILED|HTTP_\w+|LOCAL_NODE_\w+|STRATEGY_FAILED)$/,
   ],
 ];
 
 /** Several codes end with this advice, which the page has once. */
 const MAY_HAVE_RUN = " The request may have run, so repeat it only if running it twice does no harm.";
+
+/**
+ * Whether advice follows from the message or the meaning, so that only `isthmus explain` prints it. That is
+ * so for one sentence that names no key, command or field.
+ */
+const isObvious = (advice: string): boolean => !/`|\. /.test(advice);
+
+/** Such advice on an error code tells the reader only to look at what the meaning has named. */
+const LOOK_AT_IT =
+  /^(Check|Choose|Correct|Fix|Follow|Look for the|Set the same|St(art|op)|Unregister|Upgrade)\b/;
 
 function errors(): string {
   const groups = new Map(ONLY_NAMED.map(([title]): [string, string[]] => [title, []]));
@@ -63,19 +79,22 @@ function errors(): string {
   for (const [code, set] of errorFacts()) {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
-    const isHarmless = facts.every(({ advice }) => advice === "No action is needed.");
+    const isHarmless = facts.every(({ advice }) => advice.startsWith("No action is needed."));
     if (isHarmless) harmless.push(code);
     else if (title !== undefined) groups.get(title)!.push(code);
     else {
-      const text = facts.map(({ meaning, advice }) => `${meaning} ${advice}`).join(" Or: ");
-      if (text.includes(MAY_HAVE_RUN)) mayHaveRun.push(code);
-      entries.push(`\`${code}\`: ${text.replace(MAY_HAVE_RUN, "")}`);
+      const text = facts.map(({ meaning, advice }) => {
+        const own = advice.replace(MAY_HAVE_RUN, "");
+        return isObvious(own) && LOOK_AT_IT.test(own) ? meaning : `${meaning} ${own}`;
+      });
+      if (facts.some(({ advice }) => advice.includes(MAY_HAVE_RUN))) mayHaveRun.push(code);
+      entries.push(`\`${code}\`: ${text.join(" Or: ")}`);
     }
   }
   groups.set("No action is needed", harmless);
   return `# Errors
 
-\`isthmus explain CODE\` prints what a code means and how to fix the problem. It also knows the [further codes](#further-codes), which this page only lists.
+\`isthmus explain CODE\` prints what a code means and how to fix the problem. This page leaves out the obvious fixes, and only lists the [further codes](#further-codes).
 
 A failed request [may have run](../nodejs/client-guide.md#errors), so repeat it only if running it twice does no harm. That applies above all to ${named(mayHaveRun)}.
 
@@ -87,6 +106,33 @@ ${list(Array.from(groups, ([title, codes]) => `${title}: ${named(codes)}.`))}`;
 
 /** The page only names a message whose advice is to read a field or to check the obvious. */
 const OBVIOUS_ADVICE = /^(Check|Compare|Fix|Follow|Read the warning|Report|See|Start|Stop|The|Upgrade)\b/;
+
+/** These messages need no action, or say by themselves what to do. */
+const SELF_EXPLANATORY = new Set([
+  "cluster formation failed",
+  "consul variable ignored",
+  "deregistration failed",
+  "disconnect failed",
+  "gap handler failed",
+  "gossip rate limit exceeded",
+  "group members left out",
+  "lease renewal failed",
+  "log lines lost",
+  "max_nodes reached",
+  "mirror limit reached",
+  "missing nodes kept",
+  "no new connections accepted",
+  "node disconnected",
+  "node not in allowed_nodes",
+  "remote function logged",
+  "service not found",
+  "shutdown forced",
+  "signal dropped",
+  "signal would be denied",
+  "strategy stop failed",
+  "subscriber limit reached",
+  "suspended server dropped message",
+]);
 
 function log(): string {
   const messages = new Map<string, { levels: Set<string>; advice: string }>();
@@ -108,7 +154,9 @@ function log(): string {
       (one) => levels.some((level) => messages.get(one)!.levels.has(level)) && left.delete(one),
     );
   const withAdvice = (taken: readonly string[]): string => {
-    const obvious = taken.filter((one) => OBVIOUS_ADVICE.test(messages.get(one)!.advice));
+    const obvious = taken.filter(
+      (one) => SELF_EXPLANATORY.has(one) || OBVIOUS_ADVICE.test(messages.get(one)!.advice),
+    );
     const others = taken.filter((one) => !obvious.includes(one));
     const byAdvice = new Map<string, string[]>();
     for (const one of others) {
@@ -171,6 +219,10 @@ async function metrics(): Promise<string> {
 ${list(entries.sort(alphabetical))}`;
 }
 
+/** What the rules at the top of the page say about all keys. */
+const SAID_AT_THE_TOP =
+  / Default: (`false`|none|no limit)\.$|(: a string|, as a string) or `\{ file: PATH \}`(?=\.)/g;
+
 function configuration(): string {
   const isWithin = (inner: string, outer: string): boolean =>
     inner.startsWith(outer) && /^(\[\])?\./.test(inner.slice(outer.length));
@@ -190,6 +242,8 @@ function configuration(): string {
       const outer = keys.findLast((one) => isWithin(path, one.path));
       // `cookie` shows `{ home: true }`
       if (outer?.description.includes(`{ ${name}: `)) continue;
+      // a few words, such as "Where the server listens.", add nothing to the keys that follow
+      if (description.split(" ").length <= 5 && keys.some((one) => isWithin(one.path, path))) continue;
       const text = `${name} ${description}`;
       const first = described.get(text) ?? top.path;
       // Within one chapter, the same words may be about different things, such as two certificates.
@@ -205,19 +259,23 @@ function configuration(): string {
     return parts.join("\n");
   };
   const chapters = (schema: Parameters<typeof keyFacts>[0], mark: string): string => {
-    const facts = keyFacts(schema);
+    const facts = keyFacts(schema).map(({ path, description }) => ({
+      path,
+      description: description.replace(SAID_AT_THE_TOP, ""),
+    }));
     const tops = facts.filter(({ path }) => /^\w+$/.test(path));
     return tops.map((top) => chapter(facts, top, mark)).join("\n");
   };
   return `# Configuration reference
 
-This page lists every key of \`isthmus.yaml\` and [\`form.yaml\`](#isthmus-form). \`isthmus explain KEY\` prints the same text. \`NAME\` stands for
+This page lists every key of \`isthmus.yaml\` and [\`form.yaml\`](#isthmus-form). \`isthmus explain KEY\` describes one. \`NAME\` stands for
 a name of your choice. [Strategy options](strategies.md) have their own page. These rules apply to the whole file:
 
+- Unless a key names its default, a switch is \`false\`, and a list or a limit is not set.
 - Unknown keys are errors. Top-level keys that start with \`x-\` are ignored, so you can define YAML anchors there and merge them with \`<<: *name\`.
-- Write a list as \`[a, b]\` or with dashes. A single name or pattern needs no brackets, except under \`discovery.hosts\`. If a name really contains a space or a comma, write it as an atom: \`':"a name"'\`.
+- A list of one name or pattern needs no brackets, except under \`discovery.hosts\`. Write a name that contains a space or a comma as an atom: \`':"a name"'\`.
 - Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty and is not a secret. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
-- A secret can be given in [several ways](../guides/cookies.md#where-secrets-go).
+- A secret, token, password or passphrase can be a string, \`{ file: PATH }\` or [another form](../guides/cookies.md#where-secrets-go).
 - A relative path starts from the file's folder, and \`~/\` from the home folder. This includes paths in strategy options and the program of a \`command\`, but not its arguments or a shell command.
 - The file and the files that it names must be UTF-8. It can have up to 8 MiB, 150,000 YAML tokens (2,000 to 4,000 routes), 100 levels of nesting, and 30,000 values after aliases are expanded. A certificate or secret file can have up to 1 MiB.
 

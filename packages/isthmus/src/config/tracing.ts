@@ -43,7 +43,7 @@ export const tracingSchema = map({
     ),
   ),
   headers: about(
-    "HTTP headers to send to the collector, such as an API key. Each value is a string or `{ file: PATH }`. They are added to the headers in `OTEL_EXPORTER_OTLP_HEADERS`.",
+    "HTTP headers for the collector, such as an API key. Each value is a string or `{ file: PATH }`. They are added to `OTEL_EXPORTER_OTLP_HEADERS`.",
     v.optional(mapOf(secret, "must be a map of names to values.")),
   ),
   service_name: about(

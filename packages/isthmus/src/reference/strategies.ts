@@ -99,56 +99,103 @@ export function strategyKeys(): readonly KeyFact[] {
   ]);
 }
 
-/** Most strategies have an option that begins with this text, so the page has it once, at its top. */
-export const BASENAME_TEXT =
-  "The part of the node names before `@`. If you write a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
-
 /** What the page says under a strategy, in addition to its options. */
 const NOTES: Readonly<Record<string, string>> = {
   consul:
-    "The files that Consul's variables name are read again for each request. An unusable token, certificate or key file from a variable is skipped with the log message `consul variable ignored`, but an unusable `CONSUL_CACERT` is an error.",
+    "The files that Consul's variables name are read for each request. An unusable one is skipped with a warning, except that `CONSUL_CACERT` causes an error.",
   custom: "An answer may have up to 10,000 names, and a paginated `url` up to 100 pages.",
 };
 
-/** Generates the reference page. An option that several strategies share is described only once. */
+/** The options that the page describes at its top, each in the words of the strategy that is named here. */
+const COMMON_OPTIONS: Readonly<Record<string, string>> = {
+  node_basename: "consul",
+  polling_interval: "kubernetes",
+  use_port: "consul",
+  announce: "gossip",
+  ca_file: "etcd",
+  cert_file: "etcd",
+  key_file: "etcd",
+  tls_server_name: "etcd",
+};
+const COMMON = "common-options";
+
+/** Splits a description into sentences, without what the top of the page says about all options. */
+export function sentencesOnPage(description: string): string[] {
+  return description
+    .replace(", in milliseconds", "")
+    .split(/(?<=\.) /)
+    .filter((one) => one !== "Default: `false`." && !one.endsWith(" can be `{ file: PATH }`."));
+}
+
+/** An option that the page has described, and the anchor of its chapter. */
+interface Described {
+  readonly place: string;
+  readonly name: string;
+  readonly sentences: readonly string[];
+}
+
+const isDefault = (sentence: string): boolean => /^(Default: |Required\.)/.test(sentence);
+
+/** Whether an option says all that an earlier one says. It may have its own default, and may say more. */
+function buildsOn({ name, sentences }: Described, earlier: Described): boolean {
+  if (name.replace("application_name", "node_basename") !== earlier.name) return false;
+  // A short description is easier to read again than to look up.
+  const isShort =
+    earlier.place !== COMMON && earlier.sentences.filter((one) => !isDefault(one)).join().length < 80;
+  if (isShort && sentences.join() !== earlier.sentences.join()) return false;
+  return earlier.sentences.every(
+    (one) => sentences.includes(one) || (isDefault(one) && sentences.some(isDefault)),
+  );
+}
+
+/** Generates the reference page. What several strategies share is described only once. */
 export function strategiesPage(): string {
   const list = new Intl.ListFormat("en-GB");
-  /** Maps the text of each option to the first strategy that describes it. */
-  const described = new Map<string, string>();
-  const chapters = STRATEGY_FACTS.map(({ name, modules, options }) => {
+  const common = Object.entries(COMMON_OPTIONS).map(([name, strategy]): Described => {
+    const { options } = STRATEGY_FACTS.find((one) => one.name === strategy)!;
+    const { description } = options.find((one) => one.name === name)!;
+    return { place: COMMON, name, sentences: sentencesOnPage(description) };
+  });
+  const described = [...common];
+  const entry = ({ name, sentences }: Described): string => `- \`${name}\`: ${sentences.join(" ")}`;
+  const chapters = STRATEGY_FACTS.map(({ name: place, modules, options }) => {
     const own: string[] = [];
     const shared = new Map<string, string[]>();
-    for (const option of options) {
-      const text = option.description.replace(BASENAME_TEXT, "The [basename](#basenames).");
-      const entry = `- \`${option.name}\`: ${text}`;
-      const first = described.get(entry);
-      if (first === undefined) {
-        own.push(entry);
-        described.set(entry, name);
-      } else shared.set(first, [...(shared.get(first) ?? []), option.name]);
+    for (const { name, description } of options) {
+      const option = { place, name, sentences: sentencesOnPage(description) };
+      const earlier = described.find((one) => buildsOn(option, one));
+      if (earlier === undefined) {
+        own.push(entry(option));
+        described.push(option);
+        continue;
+      }
+      const rest = option.sentences.filter((one) => !earlier.sentences.includes(one));
+      if (rest.length > 0) own.push(`- [\`${name}\`](#${earlier.place}): ${rest.join(" ")}`);
+      else shared.set(earlier.place, [...(shared.get(earlier.place) ?? []), name]);
     }
+    const links = Array.from(shared, ([anchor, names]) =>
+      names.map((name) => `[\`${name}\`](#${anchor})`),
+    ).flat();
     const paragraphs = [
-      `## ${name}`,
+      `## ${place}`,
       modules.length > 0 && `Also ${quoted(modules)}.`,
       own.join("\n"),
-      ...Array.from(
-        shared,
-        ([strategy, names]) =>
-          `It shares ${list.format(names.map((one) => `\`${one}\``))} with [${strategy}](#${strategy}).`,
-      ),
-      NOTES[name],
+      links.length > 0 && `It also takes ${list.format(links)}.`,
+      NOTES[place],
     ];
     return `${paragraphs.filter(Boolean).join("\n\n")}\n`;
   });
   return `# Options of the strategies
 
-These options go under a topology's \`config\` key, as [Discovery](../guides/discovery.md) shows. In JavaScript, their names are in camelCase. An option that two strategies share is described only under the first. Any file that a strategy reads must be UTF-8 and at most 1 MiB.
+These options go under a topology's \`config\` key, as [Discovery](../guides/discovery.md) shows. In JavaScript, their names are in camelCase.
 
-## Basenames
+Times are in milliseconds, and a switch is \`false\` unless it has another default. Secrets [can be files](../guides/discovery.md#secrets). Any file that a strategy reads must be UTF-8 and at most 1 MiB.
 
-Most strategies find only hosts, so they also take \`node_basename\` or \`application_name\`:
+## Common options
 
-> ${BASENAME_TEXT}
+Each strategy lists the options that it takes. If an option is a link, it is described here or under an earlier strategy, and its entry gives only what differs. \`application_name\` means the same as \`node_basename\`.
+
+${common.map(entry).join("\n")}
 
 ${chapters.join("\n")}`;
 }

@@ -23,7 +23,7 @@ const OPTIONS = {
     v.optional(textMap),
   ),
   ipFamily: about(
-    "The address to use in node names: `ipv4` or `ipv6`.",
+    "The address in node names: `ipv4` or `ipv6`.",
     v.optional(oneOf(["ipv4", "ipv6"]), "ipv4"),
   ),
   usePort,

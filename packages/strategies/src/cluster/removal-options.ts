@@ -28,19 +28,19 @@ const fraction = v.pipe(
 /** The keys of `guard`. */
 export const GUARD_OPTIONS = {
   minimumNodes: about(
-    "If discovery finds fewer than this many other nodes, no node is removed until later results confirm the drop. Default: `1`.",
+    "A result with fewer other nodes than this is suspicious. Default: `1`.",
     v.optional(whole(0, 1_000_000)),
   ),
   maximumRemovalFraction: about(
-    "If discovery omits more than this fraction of the known nodes, no node is removed until later results confirm the drop. Default: `1`.",
+    "A result that omits more than this fraction of the known nodes is suspicious. Default: `1`.",
     v.optional(fraction),
   ),
   confirmations: about(
-    "How many suspiciously small discovery results in a row it takes before the missing nodes are removed. Default: `3`.",
+    "The missing nodes are removed after this many suspicious results in a row. Default: `3`.",
     v.optional(whole(1, 1000)),
   ),
   confirmMs: about(
-    "After a suspiciously small discovery result, the missing nodes are also removed if no newer result arrives within this many milliseconds. Default: `30000`.",
+    "The missing nodes are also removed if no result follows a suspicious one within this many milliseconds. Default: `30000`.",
     v.optional(milliseconds()),
   ),
 };
@@ -51,11 +51,11 @@ export const GUARD_OPTIONS = {
  */
 export const REMOVAL_OPTIONS = {
   removal: about(
-    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps the connection until it breaks. `immediately` closes the connection, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps the connection even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
+    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
     v.optional(removal),
   ),
   compat: about(
-    "Set to `true` to behave like libcluster wherever Isthmus normally differs from it. Every discovery result then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty result. `gossip` and `postgres` keep nodes that stop sending heartbeats, and `kubernetes` lists Endpoints every 5 s.",
+    "Whether to behave like libcluster where Isthmus differs. Every discovery result then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty result. `gossip` and `postgres` keep nodes that stop sending heartbeats, and `kubernetes` lists Endpoints every 5 s.",
     v.optional(flag, false),
   ),
 };

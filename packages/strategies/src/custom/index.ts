@@ -40,7 +40,7 @@ const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
   url: about(
-    "A URL that returns the node names. The response must have a 2xx status. If the response has a `Link` header, the next pages are fetched too. Redirects are not followed.",
+    "A URL that returns the node names with a 2xx status. `Link` headers to further pages are followed, but redirects are not.",
     v.optional(httpUrl(true)),
     { secret: true },
   ),
@@ -50,18 +50,18 @@ const OPTIONS = {
     v.optional(filePath),
   ),
   command: about(
-    "A program that prints the node names, written as a list that holds the program followed by its arguments.",
+    "A program that prints the node names, as a list of the program and its arguments.",
     v.optional(commandLine),
     {
       secret: true,
     },
   ),
   shell: about(
-    "Set to `true` to run `command` with `/bin/sh`. `command` must then be one string. On Windows, this needs WSL.",
+    "Whether to run `command`, which must then be one string, with `/bin/sh`. On Windows, this needs WSL.",
     v.optional(flag, false),
   ),
   file: about(
-    "A file with the node names. To update the file, write a temporary file and rename it, so that a half-written file is never read.",
+    "A file with the node names. Update it by renaming a temporary file, so that it is never read half-written.",
     v.optional(filePath),
   ),
   module: about(
@@ -70,7 +70,7 @@ const OPTIONS = {
   ),
   options: about("Options to pass to `module`.", v.optional(anyMap, {})),
   discover: about(
-    "A function that returns the node names. It can be set only from JavaScript, not in a configuration file.",
+    "A function that returns the node names. Only a program can set it.",
     v.optional(fn<CustomDiscover>()),
   ),
   path: about(
@@ -79,7 +79,7 @@ const OPTIONS = {
   ),
   namePath: about("The path to the node name within each item found at `path`.", v.optional(text)),
   addressPath: about(
-    "The path, within each item, to the address to dial. Without `name_path`, this address is also used as the host in the node name.",
+    "The path, within each item, to the address to dial. Without `name_path`, it is also the host in the node name.",
     v.optional(text),
   ),
   portPath: about(
@@ -87,7 +87,7 @@ const OPTIONS = {
     v.optional(text),
   ),
   nodeBasename: about(
-    `${BASENAME} If it is set, entries without \`@\` are treated as host names.`,
+    `${BASENAME} If it is set, entries without \`@\` are hosts. Default: none.`,
     v.optional(basenames),
   ),
   pollingInterval: pollingInterval(),
@@ -96,7 +96,7 @@ const OPTIONS = {
     v.optional(milliseconds(), 15_000),
   ),
   maxBytes: about(
-    "The maximum size in bytes of the output of `command`, or of each page fetched from `url`.",
+    "The maximum size of the output of `command`, or of each page from `url`.",
     v.optional(whole(1, MAX_TOTAL_BYTES), 1024 * 1024),
   ),
 };

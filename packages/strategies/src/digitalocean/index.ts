@@ -30,16 +30,13 @@ const OPTIONS = {
   tagName: about("Use only droplets with this tag.", v.optional(text)),
   name: about("Use only droplets with this name.", v.optional(text)),
   network: about(
-    "The address to use in node names: `private` or `public`. Default: `private`, or `public` with `ipv6`.",
+    "The address in node names: `private` or `public`. Default: `private`, or `public` with `ipv6`.",
     v.optional(oneOf(["private", "public"])),
   ),
-  ipv6: about(
-    "Set to `true` to use the IPv6 address. A droplet's IPv6 address is always public.",
-    v.optional(flag, false),
-  ),
+  ipv6: about("Whether to use the IPv6 address, which is always public.", v.optional(flag, false)),
   nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(basenames)),
   healthCheck: about(
-    "Use only droplets that accept a TCP connection on a port. For example: `{ port: 4369, timeout: 500, failures: 3 }`.",
+    "Use only droplets that accept a TCP connection, as in `{ port: 4369, timeout: 500, failures: 3 }`.",
     v.optional(
       parsed<HealthCheck>("a map with the key port, and optionally timeout and failures", readHealthCheck),
     ),

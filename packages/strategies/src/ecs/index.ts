@@ -13,7 +13,7 @@ const OPTIONS = {
   ...TASK_OPTIONS,
   nodeBasename: { ...ownBasename, aliases: ["app_prefix"] },
   host: about(
-    "The host to use in node names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
+    "The host in node names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
     v.optional(oneOf(["ipv4", "ipv6", "hostname"]), "ipv4"),
   ),
   // The default interval is long, because all nodes in an AWS account share one API rate limit.

@@ -16,7 +16,7 @@ export const TASK_OPTIONS = {
     aliases: ["ecs_clustername"],
   }),
   service: about(
-    "A service name, or a list of names. `*` is a wildcard, but a wildcard makes each poll list every task in the ECS cluster. Default: this task's service.",
+    "One or more service names. The wildcard `*` makes each poll list every task in the ECS cluster. Default: this task's service.",
     v.optional(list(text)),
     { aliases: ["service_name", "ecs_servicename"] },
   ),

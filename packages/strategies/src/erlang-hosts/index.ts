@@ -17,7 +17,7 @@ const OPTIONS = {
   ),
   ...REGISTERED_OPTIONS,
   pollingInterval: about(
-    "The time between polls, in milliseconds. libcluster's value `infinity` is accepted and means the default interval.",
+    "The time between polls, in milliseconds. libcluster's `infinity` means the default.",
     v.optional(orInfinity(milliseconds(), DEFAULT_INTERVAL_MS), DEFAULT_INTERVAL_MS),
     { aliases: ["timeout"] },
   ),

@@ -11,7 +11,7 @@ import { about, accepted, httpUrl, list, milliseconds, text } from "../schemas.t
 /** The members of an etcd cluster, and the credentials for them. */
 export const ETCD_OPTIONS = {
   endpoints: about(
-    "The URLs of the etcd members. If a member fails, the next member is tried. Default: `ETCDCTL_ENDPOINTS`, or `http://127.0.0.1:2379`. If the URLs come from `ETCDCTL_ENDPOINTS`, the user and certificates also default to etcdctl's environment variables.",
+    "The URLs of the etcd members, which are tried in turn. Default: `ETCDCTL_ENDPOINTS`, or `http://127.0.0.1:2379`. If that variable is used, etcdctl's other variables supply the user and certificates too.",
     v.optional(list(httpUrl())),
     { aliases: ["etcd_nodes"] },
   ),

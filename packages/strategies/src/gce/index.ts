@@ -26,7 +26,7 @@ const OPTIONS = {
   zone: about("Use only instances in this zone. Default: all zones.", v.optional(text)),
   nodeBasename: ownBasename,
   host: about(
-    "The host to use in node names: `ipv4` or `ipv6` for the instance's internal address, `name` for its name, or `hostname` for its host name. The host name is `NAME.ZONE.c.PROJECT.internal` unless the instance has a custom host name.",
+    "The host in node names: `ipv4` or `ipv6` for the instance's internal address, its `name`, or its `hostname`, which is `NAME.ZONE.c.PROJECT.internal` unless you have set another.",
     v.optional(oneOf(["ipv4", "ipv6", "name", "hostname"]), "ipv4"),
   ),
   tokenFile: about(

@@ -10,7 +10,7 @@ import { plainFormat } from "./packet.ts";
 
 const OPTIONS = {
   secret: about(
-    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with this secret are ignored. Either this or `allowed_nodes` is required.",
+    "A shared secret that encrypts heartbeats with AES-256-CBC. Other heartbeats are ignored. Either this or `allowed_nodes` is required.",
     v.optional(text),
     {
       secret: true,
@@ -18,7 +18,7 @@ const OPTIONS = {
   ),
   ...GOSSIP_OPTIONS,
   maxNewNodeNames: about(
-    "How many new node names `isthmus form` passes to its node until `isthmus form` is restarted. Each name becomes an atom there, which is never freed. Names that it has passed before, or that the node is connected to, do not count. Bridges and libraries ignore this option.",
+    "Only for `isthmus form`: how many different names it passes to its node in one run, because each becomes an atom there. Nodes that are already connected do not count.",
     v.optional(whole(0, 2 ** 31 - 1), 10_000),
   ),
 };

@@ -29,13 +29,13 @@ export const GOSSIP_OPTIONS = {
     "Accept only nodes whose names match one of these patterns, such as `app*@10.0.0.*`. If a pattern's host starts with digits and a dot, and has only digits, dots and wildcards, it admits only IP addresses. Default: all names.",
     v.optional(namePatterns),
   ),
-  port: about("The UDP port for sending and receiving heartbeats.", v.optional(port, 45_892)),
+  port: about("The UDP port for heartbeats.", v.optional(port, 45_892)),
   multicastAddr: about(
     `The multicast group. Use \`230.1.1.251\` with skycluster or with libcluster before 3.3. Default: \`${GROUP}\`, or \`${BROADCAST}\` with \`broadcast_only\`.`,
     v.optional(ipAddress),
   ),
   broadcastOnly: about(
-    "Set to `true` to broadcast heartbeats instead of joining a multicast group.",
+    "Whether to broadcast heartbeats instead of joining a multicast group.",
     v.optional(flag, false),
   ),
   ifAddr: about(
@@ -52,7 +52,7 @@ export const GOSSIP_OPTIONS = {
   ),
   multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
   announce: about(
-    "Set to `false` to listen for other nodes without announcing this node. In a bridge's file, that is the default if nodes cannot dial the bridge.",
+    "Set to `false` to find other nodes without announcing this one. In a bridge's file, that is the default if nodes cannot dial the bridge.",
     v.optional(flag, true),
   ),
   heartbeatInterval: about(
@@ -68,11 +68,11 @@ export const GOSSIP_OPTIONS = {
     ),
   ),
   maxNodes: about(
-    "The maximum number of nodes to track. Heartbeats from further nodes are ignored.",
+    "The maximum number of nodes to track. Further ones are ignored.",
     v.optional(whole(1, 100_000), 1000),
   ),
   maxPackets: about(
-    "The limit on packets per second from all senders together. Further packets are dropped.",
+    "The limit on packets per second from all senders together.",
     v.optional(whole(1, 1_000_000), 2000),
   ),
   maxPacketsPerSender: about(

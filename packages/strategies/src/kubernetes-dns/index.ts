@@ -9,7 +9,7 @@ export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
   service: about(
-    "The name of a headless service, such as `shop-nodes`, or `shop-nodes.orders` for a service in another namespace. A fully qualified name with a trailing dot skips the DNS search list.",
+    "A headless service, such as `shop-nodes`, or `shop-nodes.orders` in another namespace. A fully qualified name with a trailing dot skips the DNS search list.",
     domainName,
   ),
   applicationName: about(BASENAME, basenames),

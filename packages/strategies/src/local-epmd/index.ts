@@ -9,7 +9,7 @@ import { REGISTERED_OPTIONS, registeredNodes } from "./registered-nodes.ts";
 
 const OPTIONS = {
   ...REGISTERED_OPTIONS,
-  host: about("The host to use in node names. Default: the host in this node's name.", v.optional(text)),
+  host: about("The host in node names. Default: the host in this node's name.", v.optional(text)),
   epmdHost: about("The address of epmd.", v.optional(text, "127.0.0.1")),
   pollingInterval: pollingInterval(),
   timeout: about("How long to wait for epmd, in milliseconds.", v.optional(milliseconds(), 5000)),

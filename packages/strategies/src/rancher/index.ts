@@ -12,7 +12,7 @@ import { about, httpUrl, milliseconds, pollingInterval, text } from "../schemas.
 const OPTIONS = {
   nodeBasename: about(BASENAME, basenames),
   service: about(
-    "The service that runs the nodes, written as `stacks/STACK/services/NAME`. The default is this container's service.",
+    "The service that runs the nodes, written as `stacks/STACK/services/NAME`. `self/service` is this container's.",
     v.optional(text, "self/service"),
   ),
   baseUrl: about(
