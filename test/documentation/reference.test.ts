@@ -50,13 +50,14 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
     "Another problem in the handshake",
     /^HANDSHAKE_(?!CLOSED|COOKIE_REJECTED|NAME_MISMATCH|NOT_ALLOWED|PEER_SPEAKS_TLS)/,
   ],
-  ["Another problem with a trunk", /^TRUNK_(?!AUTHENTICATION|DENIED|UNREACHABLE)/],
+  ["Another problem with a trunk", /^TRUNK_(?!AUTHENTICATION|UNREACHABLE)/],
+  ["A lease could not be taken or renewed", /^LEASE_/],
   ["Another problem with TLS", /^TLS_(CLOSED|NEGOTIATION_FAILED)$/],
   ["A mirror could not start", /^MIRROR_/],
   ["An address or a port cannot be used", /^(ADMIN_)?LISTEN_FAILED$/],
   [
     "Discovery or `isthmus form` could not reach a service or a node",
-    /^(CONNECT_\w+|DISCONNECT_FAILED|DISCOVERY_FAILED|HTTP_\w+|LOCAL_NODE_\w+|STRATEGY_FAILED)$/,
+    /^(CONNECT_\w+|DISCONNECT_FAILED|DISCOVERY_FAILED|HTTP_\w+|LOCAL_NODE_\w+|PEER_UNREACHABLE|STRATEGY_FAILED)$/,
   ],
 ];
 
@@ -79,7 +80,7 @@ function errors(): string {
   for (const [code, set] of errorFacts()) {
     const facts = [...set];
     const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
-    const isHarmless = facts.every(({ advice }) => advice.startsWith("No action is needed."));
+    const isHarmless = facts.every(({ advice }) => advice === "No action is needed.");
     if (isHarmless) harmless.push(code);
     else if (title !== undefined) groups.get(title)!.push(code);
     else {
@@ -122,8 +123,11 @@ const SELF_EXPLANATORY = new Set([
   "mirror limit reached",
   "missing nodes kept",
   "no new connections accepted",
+  "no node has a matching name",
   "node disconnected",
   "node not in allowed_nodes",
+  "pool bridge lost",
+  "record not written",
   "remote function logged",
   "service not found",
   "shutdown forced",
@@ -132,6 +136,7 @@ const SELF_EXPLANATORY = new Set([
   "strategy stop failed",
   "subscriber limit reached",
   "suspended server dropped message",
+  "unexpected error",
 ]);
 
 function log(): string {
@@ -261,7 +266,7 @@ function configuration(): string {
   const chapters = (schema: Parameters<typeof keyFacts>[0], mark: string): string => {
     const facts = keyFacts(schema).map(({ path, description }) => ({
       path,
-      description: description.replace(SAID_AT_THE_TOP, ""),
+      description: description.replace(SAID_AT_THE_TOP, "").replace("A PEM file with the ", "The "),
     }));
     const tops = facts.filter(({ path }) => /^\w+$/.test(path));
     return tops.map((top) => chapter(facts, top, mark)).join("\n");
@@ -275,7 +280,7 @@ a name of your choice. [Strategy options](strategies.md) have their own page. Th
 - Unknown keys are errors. Top-level keys that start with \`x-\` are ignored, so you can define YAML anchors there and merge them with \`<<: *name\`.
 - A list of one name or pattern needs no brackets, except under \`discovery.hosts\`. Write a name that contains a space or a comma as an atom: \`':"a name"'\`.
 - Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty and is not a secret. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
-- A secret, token, password or passphrase can be a string, \`{ file: PATH }\` or [another form](../guides/cookies.md#where-secrets-go).
+- Certificates and private keys are PEM files. A secret, token, password or passphrase can be a string, \`{ file: PATH }\` or [another form](../guides/cookies.md#where-secrets-go).
 - A relative path starts from the file's folder, and \`~/\` from the home folder. This includes paths in strategy options and the program of a \`command\`, but not its arguments or a shell command.
 - The file and the files that it names must be UTF-8. It can have up to 8 MiB, 150,000 YAML tokens (2,000 to 4,000 routes), 100 levels of nesting, and 30,000 values after aliases are expanded. A certificate or secret file can have up to 1 MiB.
 

@@ -29,7 +29,7 @@ function ratioOf(written: string | number): number {
 /** The schema of the `tracing` section. */
 export const tracingSchema = map({
   otlp: about(
-    "The URL of a collector that accepts OTLP over HTTP, such as `http://collector:4318`. The path `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`. If that is unset too, spans are not exported.",
+    "The URL of a collector for OTLP over HTTP, such as `http://collector:4318`, to which `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`, or no export.",
     v.optional(textOf("the URL of a collector")),
   ),
   sample: about(

@@ -13,7 +13,7 @@ const NAME = "authenticated-gossip";
 
 const OPTIONS = {
   secret: about(
-    "The shared secret from which the key is derived. Use a long random string, because anyone who records a heartbeat can test guesses offline. Default: the cookie. With a list of cookies, all of them are accepted, and heartbeats are sent with the first.",
+    "The shared secret from which the key is derived. Use a long random string, because guesses can be tested offline. Default: the cookie. Of a list of cookies, all are accepted and the first is used for sending.",
     v.optional(text),
     { secret: true },
   ),

@@ -51,7 +51,7 @@ export const GUARD_OPTIONS = {
  */
 export const REMOVAL_OPTIONS = {
   removal: about(
-    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
+    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`, or `immediately` for a bridge with `guard` or `compat: true`.",
     v.optional(removal),
   ),
   compat: about(

@@ -74,7 +74,7 @@ const OPTIONS = {
     v.optional(fn<CustomDiscover>()),
   ),
   path: about(
-    "The path to the names or hosts in a JSON answer, written as keys separated by dots, with `*` for every item. Default: the answer itself is the list.",
+    "The path to the names or hosts in a JSON answer, with dots between keys and `*` for every item. Default: the whole answer.",
     v.optional(text),
   ),
   namePath: about("The path to the node name within each item found at `path`.", v.optional(text)),

@@ -22,11 +22,9 @@ import { listDroplets } from "./droplet-api.ts";
 import { type HealthCheck, HealthChecks } from "./health.ts";
 
 const OPTIONS = {
-  token: about(
-    "The API token. It needs the scope `droplet:read`, and also `tag:read` if you set `tag_name`.",
-    text,
-    { secret: true },
-  ),
+  token: about("An API token with the scope `droplet:read`, and with `tag:read` for `tag_name`.", text, {
+    secret: true,
+  }),
   tagName: about("Use only droplets with this tag.", v.optional(text)),
   name: about("Use only droplets with this name.", v.optional(text)),
   network: about(

@@ -12,7 +12,7 @@ const DEFAULT_INTERVAL_MS = 5000;
 
 const OPTIONS = {
   file: about(
-    "The hosts file. Default: the first `.hosts.erlang` found in the working directory, the home directory, or Erlang's root directory.",
+    "The hosts file. Default: the first `.hosts.erlang` in the working, home or Erlang root directory.",
     v.optional(filePath),
   ),
   ...REGISTERED_OPTIONS,

@@ -38,7 +38,7 @@ const OPTIONS = {
     v.optional(httpUrl(), "https://compute.googleapis.com"),
   ),
   metadataEndpoint: about(
-    "The metadata server to ask for the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
+    "The metadata server, which supplies the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
     v.optional(httpUrl()),
   ),
   // The default interval is long, because all nodes in a project share one API rate limit.

@@ -26,7 +26,7 @@ const ipAddress = parsed<string>("an IP address", (value) => {
 
 export const GOSSIP_OPTIONS = {
   allowedNodes: about(
-    "Accept only nodes whose names match one of these patterns, such as `app*@10.0.0.*`. If a pattern's host starts with digits and a dot, and has only digits, dots and wildcards, it admits only IP addresses. Default: all names.",
+    "Patterns of the node names to accept, such as `app*@10.0.0.*`. If a pattern's host starts with digits and a dot, and has only digits, dots and wildcards, it admits only IP addresses. Default: all names.",
     v.optional(namePatterns),
   ),
   port: about("The UDP port for heartbeats.", v.optional(port, 45_892)),

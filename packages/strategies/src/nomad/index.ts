@@ -11,7 +11,7 @@ import { about, pollingInterval, text } from "../schemas.ts";
 import { ACCESS_OPTIONS, addressOf, nomadApi } from "./access.ts";
 
 const OPTIONS = {
-  service: about('The name of a service that has `provider = "nomad"`.', text, { aliases: ["service_name"] }),
+  service: about('A service that has `provider = "nomad"`.', text, { aliases: ["service_name"] }),
   nodeBasename: ownBasename,
   filter: about('A Nomad filter expression, such as `"live" in Tags`.', v.optional(text)),
   usePort,
