@@ -5,8 +5,9 @@ type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
 
 /**
  * Adds the entries that `presence` and full trust imply. Both features need mirrors of each cluster's nodes
- * in the other cluster, under the nodes' real names. `presence` also exports its groups in the opposite
- * direction. Entries that the configuration already has are not added again.
+ * in the other cluster, under the nodes' real names. Presence's trackers ask each other for their state by
+ * node name. `presence` also exports its groups in the opposite direction. Entries that the configuration
+ * already has are not added again.
  */
 export function withImplied<T extends Entries>(options: T): T {
   const given = options.groups ?? [];

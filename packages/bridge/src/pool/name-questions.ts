@@ -12,7 +12,7 @@ import type { ListEntry } from "./service-list.ts";
 
 /** How long signals wait for an answer. After that, the name counts as served. */
 const ANSWER_MS = 1000;
-/** The other site chooses the names, and each one is polled on our nodes. */
+/** The other site chooses the names, and each one is polled on our nodes. Further names count as served. */
 const MAX_QUESTIONS = 2000;
 
 /** A bridge that lists this group also lists its patterns, and answers questions. */
