@@ -40,7 +40,12 @@ function startNode(name) {
 
 const [shop] = await Promise.all([startNode("shop"), startNode("billing")]);
 const file = join(folder, "isthmus.yaml");
-writeFileSync(file, readFileSync(join(root, "examples/starter/isthmus.yaml"), "utf8") + SERVER_ROUTE);
+const starter = readFileSync(join(root, "examples/starter/isthmus.yaml"), "utf8");
+// A route must list the metadata of Ecto rows in requests.
+writeFileSync(
+  file,
+  (starter + SERVER_ROUTE).replaceAll("[Shop.Order]", "[Shop.Order, Ecto.Schema.Metadata]"),
+);
 Object.assign(process.env, { SHOP_HOSTS: HOST, BILLING_HOSTS: HOST, INSTANCE: await freePort() });
 const binary = join(root, "dist", `isthmus-${target}`);
 const { pid } = await start(1, "isthmus started", binary, ["run", "--log-format", "json", file]);

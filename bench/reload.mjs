@@ -88,7 +88,7 @@ async function row(count) {
 const resolver = epmdResolver({ port: cluster("a", "any").epmd.port });
 await beam("sink", "b1", "cookie_b", { args: ["1"] });
 const rows = [];
-for (const count of options.only?.split(",").map(Number) ?? [10, 1000, 10_000]) rows.push(await row(count));
+for (const count of options.only?.split(",").map(Number) ?? [100, 1000]) rows.push(await row(count));
 print(
   table(
     ["routes and rules, each", "`isthmus check`, ms", "reload, ms", "slowest call during the reload, ms"],

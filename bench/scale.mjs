@@ -5,6 +5,7 @@
 //   node bench/scale.mjs [--checkout DIR [--checkout DIR]] [--only routes,nodes,clusters,members,keys,pids] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
 import { startNode } from "@isthmus/core";
+import { NO_RISK } from "./accepted-risks.mjs";
 import { spread, table } from "./table.mjs";
 
 if (process.argv[2] === "nodes") await nodes(JSON.parse(process.argv[3]));
@@ -47,10 +48,10 @@ async function scale() {
   const ROWS = {
     routes: {
       title: "per message, by number of routes and rules",
-      sizes: [10, 100, 1000, 10_000],
+      sizes: [10, 100, 1000, 2000],
       subject: async (count, which) => {
         const names = Array.from({ length: count }, (_, i) => `service${i}`);
-        const routes = names.map((name) => ({ ...toBench, name }));
+        const routes = names.map((name) => ({ ...toBench, ...NO_RISK, name }));
         const policy = names.map((name) => ({
           action: "allow",
           from: "a",
@@ -58,6 +59,7 @@ async function scale() {
           names: name,
           operations: "send",
           max_bytes: 1000,
+          accept_warnings: "open_pid",
         }));
         return { ...(await between(which, { routes, policy })), command: `names ${count}` };
       },

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { NO_RISK } from "../accepted-risks.mjs";
 import { bridge, cluster, folder, HOST, start } from "../measure.mjs";
 import { freePort, run, until } from "../pool-scene.mjs";
 
@@ -39,7 +40,12 @@ export function hasLists(checkout) {
 export function routesOf(count, isList, keys = {}) {
   const route = { from: "shop", to: "billing", nodes: "billing*", ready: "database", balance: "least_busy" };
   const functions = range(count).map((i) => `api:f${i}/1`);
-  return (isList ? [functions] : functions).map((exported) => ({ ...route, ...keys, function: exported }));
+  return (isList ? [functions] : functions).map((exported) => ({
+    ...route,
+    ...NO_RISK,
+    ...keys,
+    function: exported,
+  }));
 }
 
 /** Starts a bridge of a pool that dials all of `nodes`. */
