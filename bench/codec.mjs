@@ -1,12 +1,13 @@
 // Measures how fast @isthmus/etf, erlang_js, @msgpack/msgpack and the BEAM encode and decode terms.
-// MessagePack has no atoms, tuples or pids, so it gets plain objects instead.
+// MessagePack has no atoms, tuples or pids, so it gets plain objects instead. With two built checkouts, it
+// compares their codecs instead.
 //
-//   node bench/codec.mjs [--only call,rows] [--rounds 3] [--ms 300]
+//   node bench/codec.mjs [--checkout DIR --checkout DIR] [--only call,rows] [--rounds 3] [--ms 300]
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { spread, table } from "./table.mjs";
 
 const TERMS = {
@@ -22,8 +23,8 @@ const TERMS = {
  * input.
  */
 const CODECS = {
-  Isthmus: async () => {
-    const { decode, encode } = await import("@isthmus/etf");
+  Isthmus: async (module = "@isthmus/etf") => {
+    const { decode, encode } = await import(module);
     return { decode, encode, value: decode };
   },
   erlang_js: async () => {
@@ -49,28 +50,35 @@ const CODECS = {
   },
 };
 
-if (process.argv[2] === "run") await run(await CODECS[process.argv[3]]());
+if (process.argv[2] === "run") await run(await CODECS[process.argv[3]](process.argv[4]));
 else await compareCodecs();
 
 async function compareCodecs() {
   const { beam, folder, measure, options, print, start, turns } = await import("./measure.mjs");
   const self = fileURLToPath(import.meta.url);
+  const etfOf = (checkout) => pathToFileURL(resolve(checkout, "packages/etf/dist/index.js")).href;
+  const codecs =
+    options.checkout?.map((checkout) => ["Isthmus", etfOf(checkout)]) ??
+    Object.keys(CODECS).map((name) => [name]);
   const subjects = [];
-  for (const name of Object.keys(CODECS))
-    subjects.push(await start(1, "= ", process.execPath, [self, "run", name]));
-  subjects.push(await beam("source", "codec", "cookie", { core: 1 }));
+  for (const args of codecs) subjects.push(await start(1, "= ", process.execPath, [self, "run", ...args]));
+  const erlang = await beam("source", "codec", "cookie", { core: 1 });
+  if (options.checkout === undefined) subjects.push(erlang);
+  const isRatio = options.checkout?.length === 2;
   const rows = [];
   for (const [name, title] of Object.entries(TERMS)) {
     if (options.only?.split(",").includes(name) === false) continue;
     const way = `${folder}/${name}`;
-    await subjects.at(-1).ask(`write ${way} 0`);
+    await erlang.ask(`write ${way} 0`);
     for (const command of ["encode", "decode"]) {
       const found = await turns(subjects, (subject, ms) => measure(subject, { way }, command, ms));
       const rates = found.map((rounds) => rounds.map(({ count, us }) => (count * 1e6) / us));
+      if (isRatio) rates.push(rates[1].map((rate, round) => rate / rates[0][round]));
       rows.push([command === "encode" ? `**${title}**: encode` : command, ...rates.map(spread)]);
     }
   }
-  print(table(["operations per second", ...Object.keys(CODECS), "BEAM"], rows));
+  const titles = options.checkout ?? [...Object.keys(CODECS), "BEAM"];
+  print(table(["operations per second", ...titles, ...(isRatio ? ["second / first"] : [])], rows));
 }
 
 /**

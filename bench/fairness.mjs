@@ -36,9 +36,11 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "1" },
   },
 });
+/** Without a bridge, the checkout makes no difference. */
+const checkoutsOf = (way) => (way === "plain" ? values.checkout.slice(-1) : values.checkout);
 const columns = values.ways
   .split(",")
-  .flatMap((way) => values.checkout.map((checkout) => ({ way, checkout })));
+  .flatMap((way) => checkoutsOf(way).map((checkout) => ({ way, checkout })));
 const ebin = mkdtempSync(join(tmpdir(), "isthmus-fairness-"));
 const TITLES = { plain: "one cluster, no bridge", bridge: "a bridge", trunk: "two bridges and a trunk" };
 const ROWS = {
@@ -78,7 +80,7 @@ try {
     rows.push([ROWS[what] ?? what, ...columns.flatMap((column) => cells(column, results.get(column)))]);
   }
   const heads = columns.flatMap(({ way, checkout }) => [
-    values.checkout.length > 1 ? `${TITLES[way]} (${checkout})` : TITLES[way],
+    checkoutsOf(way).length > 1 ? `${TITLES[way]} (${checkout})` : TITLES[way],
     ...(values.details ? DETAILS : []),
   ]);
   console.log(`${table(["slowest call, ms", ...heads], rows)}\n\n${method(values.rounds)}`);

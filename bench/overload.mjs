@@ -5,6 +5,7 @@
 //   node bench/overload.mjs [--column plain] [--column TITLE=DIR]... [--only outage,both] [--rounds 3]
 //   node bench/overload.mjs --results FILE ...            appends each result, and skips those that it has
 //   node bench/overload.mjs --results FILE --render ...   only prints the table
+//   node bench/overload.mjs --write ...                   replaces the table in bench/results.md
 //
 // `--column TITLE=DIR,DIR` runs the first checkout at the shop's site, and the second at billing's.
 import { execFileSync } from "node:child_process";
@@ -14,23 +15,27 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { WORKLOADS } from "./overload/workloads.mjs";
-import { method, table } from "./table.mjs";
+import { method, table, writeTable } from "./table.mjs";
+
+/** The rows of the table in results.md. */
+const PUBLISHED = ["senders", "uploads", "answers", "long", "flood", "ten-large"];
 
 const pathOf = (relative) => fileURLToPath(new URL(relative, import.meta.url));
 const { values } = parseArgs({
   options: {
     column: { type: "string", multiple: true, default: ["plain", `Isthmus=${pathOf("..")}`] },
-    only: { type: "string", default: Object.keys(WORKLOADS).join() },
+    only: { type: "string" },
     rounds: { type: "string", default: "1" },
     results: { type: "string" },
     render: { type: "boolean" },
+    write: { type: "boolean" },
   },
 });
 const columns = values.column.map((column) => {
   const [title, checkout = title] = column.split("=");
   return { title, checkout };
 });
-const rows = values.only.split(",");
+const rows = values.only?.split(",") ?? (values.write ? PUBLISHED : Object.keys(WORKLOADS));
 const unknown = rows.find((row) => !Object.hasOwn(WORKLOADS, row));
 if (unknown !== undefined) {
   console.error(`There is no row named ${unknown}. Choose from ${Object.keys(WORKLOADS).join(", ")}.`);
@@ -43,6 +48,7 @@ else {
   measureAll();
   console.log(`${render()}\n\n${method(values.rounds)}`);
 }
+if (values.write) writeTable(pathOf("results.md"), "<!-- bench/overload.mjs -->", render());
 
 function readResults() {
   if (values.results === undefined || !existsSync(values.results)) return [];

@@ -41,9 +41,11 @@ export function table(head, rows) {
 export function writeTable(page, marker, output, runtime = `Node.js ${process.versions.node}`) {
   const [text, remark] = output.split(/\n\n(?=Measured )/);
   if (remark !== undefined) console.error(remark);
+  // This takes a moment, in which another benchmark could write the page.
+  const footer = origin(runtime);
   const [before, after] = readFileSync(page, "utf8").split(marker);
   const rest = after.slice(after.indexOf("<!-- end -->"));
-  writeFileSync(page, `${before}${marker}\n\n${text}\n\n${origin(runtime)}\n\n${rest}`);
+  writeFileSync(page, `${before}${marker}\n\n${text}\n\n${footer}\n\n${rest}`);
 }
 
 /** @param {string} runtime @returns {string} the sentence that says what was measured, and where */
