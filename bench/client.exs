@@ -1,4 +1,4 @@
-# The Elixir node of client.mjs. It offers each shape of data through a function and as JSON over HTTP.
+# The Elixir node of client.mjs and tls.mjs. It offers each shape of data through a function and as JSON over HTTP.
 defmodule Shapes do
   def all do
     %{
@@ -7,6 +7,7 @@ defmodule Shapes do
       "floats" => Enum.map(1..10_000, &:math.sin/1),
       "strings" => Enum.map(1..5000, &"tag-#{&1 * 37}"),
       "text" => Enum.map(1..400, &"Заказ №#{&1} отправлен. ご注文ありがとうございます。 Grüße aus Köln 🎉"),
+      "binary" => :binary.copy(<<0xFE>>, 100_000),
       "keyword" => keyword(1),
       "keywords" => Enum.map(1..200, &keyword/1),
       "tree" => tree(9),

@@ -34,6 +34,7 @@ const PACKAGES = {
   elixir: "elixir",
   haproxy: "haproxy",
   nginx: "nginx-light",
+  openssl: "openssl",
   taskset: "util-linux",
   gcc: "gcc libc6-dev",
   erl_interface: "erlang-dev",

@@ -1,7 +1,9 @@
-// The Node.js caller of client.mjs. It reads "WAY SHAPE MILLISECONDS", and prints the number of calls.
+// The Node.js caller of client.mjs and tls.mjs. It reads "WAY SHAPE MILLISECONDS", and prints the number of
+// calls.
 //
 //   node shapes-caller.mjs http URL
-//   node shapes-caller.mjs client CHECKOUT NODE COOKIE
+//   node shapes-caller.mjs client CHECKOUT NODE COOKIE [CERTIFICATE KEY CA]
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -23,10 +25,11 @@ function overHttp(url) {
   };
 }
 
-async function withClient(checkout, node, cookie) {
+async function withClient(checkout, node, cookie, ...tlsFiles) {
   const client = await import(pathToFileURL(join(checkout, "packages/client/dist/index.js")).href);
   const { atom, keyword, stringKeys, struct, tuple } = client;
-  const shop = await client.connect(node, { cookie, timeoutMs: 60_000 });
+  const [cert, key, ca] = tlsFiles.map((file) => readFileSync(file));
+  const shop = await client.connect(node, { cookie, timeoutMs: 60_000, tls: cert && { cert, key, ca } });
   const decimal = (text) => struct("Decimal", text);
   const order = (fields) =>
     struct("Shop.Order", {
