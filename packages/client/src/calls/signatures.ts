@@ -33,10 +33,17 @@ export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>
 export type NamesOf<T> = keyof T & string;
 
 /**
- * The argument types of a function signature. For a union of signatures, this is the union of their argument
- * types.
+ * The argument types for a call of a function. For a union of signatures, this is the union of their argument
+ * types. No arguments fit a function that returns a stream.
  */
 export type ArgumentsOf<Signature> = Signature extends (...args: infer Arguments) => unknown
+  ? false extends IsStream<Signature>
+    ? Arguments
+    : [UseStreamInsteadOfCall]
+  : never;
+
+/** The same for reading a stream. */
+export type StreamArgumentsOf<Signature> = Signature extends (...args: infer Arguments) => unknown
   ? Arguments
   : never;
 
@@ -54,6 +61,11 @@ declare const STREAMED: unique symbol;
 /** The result type of a function that returns an `Isthmus.Stream`. Read it with `Client.stream`. */
 export interface StreamOf<Value> {
   readonly [STREAMED]: Value;
+}
+
+/** Its name is the advice in the compiler's error. Narrowing the names would break generic wrappers. */
+interface UseStreamInsteadOfCall {
+  readonly [STREAMED]: never;
 }
 
 /** The type of a stream's values. A function without types has values of any type. */
@@ -74,7 +86,7 @@ type IsStream<Signature> = Signature extends (...args: never) => infer Result
         : false
   : boolean;
 
-/** The names of the functions that may return a stream, or that may return something else. */
-export type NamesWhere<Functions, Streams extends boolean> = {
-  [Name in NamesOf<Functions>]: Streams extends IsStream<Functions[Name]> ? Name : never;
+/** The names of the functions that may return a stream. */
+export type StreamNamesOf<Functions> = {
+  [Name in NamesOf<Functions>]: true extends IsStream<Functions[Name]> ? Name : never;
 }[NamesOf<Functions>];
