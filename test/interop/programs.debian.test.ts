@@ -71,7 +71,7 @@ const start = () => console.log("started");`,
  * Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance.
  */
 const ELSEWHERE =
-  /^README|^docs\/(guides\/(discovery|tracing)|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+  /^README|^docs\/(guides\/(discovery|streams|tracing)|path\/install|nodejs\/)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 
 let nodes: ElixirNodes;
 let consul: Consul;
