@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { IsthmusError, isTemporary, struct, toTerm } from "@isthmus/client";
 import { startPhoenixPubSub } from "@isthmus/core";
-import { atom, ExportFun, type Term, tuple } from "@isthmus/etf";
+import { atom, ExportFun, type Term, TermMap, tuple } from "@isthmus/etf";
 import { expect, it, onTestFinished } from "vitest";
 import { MAX_TOPICS } from "../../../bridge/src/clients/topics.ts";
 import { LONG, listen, PUBSUB, Scene, startScene, toShop, toWeb } from "./scene.ts";
@@ -74,7 +74,9 @@ it.each([
 it("every client gets an event without its funs and its error_info", async () => {
   const { scene, client, pubSub } = await startScene();
   const seen = [await listen(client), await listen(await scene.client())];
-  const frame = tuple(atom("m"), atom("f"), 1, [tuple(atom("error_info"), 1)]);
+  const frame = tuple(atom("m"), atom("f"), 1, [
+    tuple(atom("error_info"), new TermMap([[atom("module"), atom("os")]])),
+  ]);
   pubSub.broadcast("orders:1", [new ExportFun(atom("os"), atom("cmd"), 1), [frame]]);
   await expect.poll(() => seen).toEqual(Array(2).fill([[["removed_fun", 1], [["m", "f", 1, []]]]]));
 });
