@@ -30,19 +30,19 @@ export function verdictOf(sent: Sent, history: History, topology: Topology): Ver
 }
 
 /**
- * Whether a reload has taken a node out of the signal's route while signals were queued for it. Those are
- * denied.
+ * Whether a reload has taken a node out of the signal's route while signals were queued for it, or between a
+ * call's monitor and its request. Those are denied.
  */
-function losesNode({ from, to }: Sent, routings: Routing[], history: History, topology: Topology): boolean {
+function losesNode(sent: Sent, routings: Routing[], history: History, topology: Topology): boolean {
+  const { from, to, monitor } = sent;
   if (to.name === undefined || !isBridge(to.node.text)) return false;
   const lists = routings.map((routing) =>
     nodesOf(routing, topology, from.process.node.name, to.name.text).map(({ node }) => node),
   );
-  return routings.some((routing, i) =>
-    history.queuedAtReload
-      .get(routing)
-      ?.some((node) => lists[i - 1]?.includes(node) && !lists[i].includes(node)),
-  );
+  return routings.some((routing, i) => {
+    const chosen = history.aheadOfReload.has(monitor) ? lists[i - 1] : history.queuedAtReload.get(routing);
+    return chosen?.some((node) => lists[i - 1]?.includes(node) && !lists[i].includes(node));
+  });
 }
 
 function verdictUnder(routing: Routing, sent: Sent, { isTrusted, allowsExit }: Topology): Verdict {

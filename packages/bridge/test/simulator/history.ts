@@ -22,6 +22,8 @@ export interface Sent {
   readonly kind: "message" | "call" | "reply" | "broadcast" | "spawn" | "exit" | "exit2";
   /** How a rule names it, for a message or call. */
   operation?: "call" | "cast" | "info";
+  /** For a call, the {@link Relation.number} of its monitor. */
+  monitor?: number;
   readonly from: Actor;
   readonly to: Address;
   /** The receiver, if the address is a pid that the sender has learned or the alias of a call. */
@@ -101,6 +103,8 @@ export class History {
   readonly routings: { routing: Routing; from: number; until: number }[] = [];
   /** For each routing, the nodes for which signals were queued when a bridge applied it. */
   readonly queuedAtReload = new Map<Routing, string[]>();
+  /** The {@link Relation.number} of each monitor that a bridge held without its request at a reload. */
+  readonly aheadOfReload = new Set<number>();
   /** The {@link Relation.number} of each monitor that has arrived at a node. */
   readonly monitored = new Set<number>();
   /** The messages that the bridges have logged. */

@@ -2,6 +2,7 @@
 
 import { atom } from "@isthmus/etf";
 import { startRiskyBridge } from "../../../../test/support/risky-bridges.ts";
+import { stateOf } from "../../src/router/state-of.ts";
 import { network } from "./network.ts";
 import { after, now } from "./time.ts";
 import { bridgeName, CLUSTERS, clusterOf, otherCluster } from "./topology.ts";
@@ -58,6 +59,9 @@ export class Replica {
       );
       const known = history.queuedAtReload.get(topology.routing) ?? [];
       history.queuedAtReload.set(topology.routing, [...known, ...queued]);
+      for (const connection of router.connections())
+        for (const { ref, call } of stateOf(connection).relations.byOwner.of())
+          if (ref !== undefined && call === undefined) history.aheadOfReload.add(ref.words[0]);
       configure();
     };
   }
