@@ -4,4 +4,6 @@ packages:
 # tests and examples import them; dependencies of the root would be those of the package that a git URL gives
 publicHoistPattern: ["@isthmus/*"]
 autoInstallPeers: false
-onlyBuiltDependencies: []
+engineStrict: true
+# Both come with compiled files.
+allowBuilds: { bufferutil: false, esbuild: false }

@@ -14,12 +14,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 
+import { MISBEHAVIOURS } from "../test/fairness/misbehaviours.ts";
+import { Scene } from "../test/fairness/scene.ts";
 import { digits, method, spread, table } from "./table.mjs";
-
-const LOADER = new URL("../test/discovery/typescript.mjs", import.meta.url);
-await import(LOADER.href);
-const { MISBEHAVIOURS } = await import("../test/fairness/misbehaviours.ts");
-const { Scene } = await import("../test/fairness/scene.ts");
 
 /** The table mentions a blocked BEAM only if it was blocked for longer than this. */
 const HALT_MS = 100;
@@ -109,7 +106,6 @@ async function measure({ way, checkout }, what) {
     ebin,
     count: 1_000_000,
     env: { ...process.env, HOME: ebin },
-    execArgv: ["--import", LOADER.href],
     modules: { bridge: dist("bridge"), trunk: dist("trunk") },
   });
   try {
@@ -129,7 +125,7 @@ async function measure({ way, checkout }, what) {
       halt = Math.max(halt, performance.now() - asked);
     }
     others.stop();
-    for (const end = Date.now() + TIMEOUT_MS; others.waiting > 0 && Date.now() < end; ) await sleep(10);
+    for (const end = Date.now() + TIMEOUT_MS; others.waiting > 0 && Date.now() < end;) await sleep(10);
     const times = others.times.toSorted((one, other) => one - other);
     const failed = others.waiting + times.filter((time) => time > TIMEOUT_MS).length;
     const slowest = Math.max(others.oldest, times.at(-1) ?? 0);

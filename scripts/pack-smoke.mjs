@@ -20,8 +20,7 @@ import { main, run, StepFailed, secondsSince } from "./lib/run.mjs";
 
 /** The other runtimes to try, each as its npm package, version and arguments. */
 const runtimes = [
-  ["node", "20.19.0"], // the oldest in `engines`
-  ...[22, 24, 26].map((release) => ["node", release]),
+  ["node", "26.0.0"], // the oldest in `engines`
   ["bun", 1],
   ["deno", 2, "run", "--allow-all"],
 ];
@@ -30,7 +29,7 @@ const runtimes = [
  * `exports`.
  */
 const compilers = ["5.9.3", "6.0.3", "7.1.2"];
-const tools = ["jest@30", "ts-jest@29", "esbuild@0.28", "@types/node@22"];
+const tools = ["jest@30", "ts-jest@29", "esbuild@0.28", "@types/node@26"];
 
 await main(async () => {
   const started = performance.now();
@@ -276,7 +275,9 @@ test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
   const outfile = join(folder, "isthmus.cjs");
   const bundle = [join(command, "bin", "isthmus.js"), ...options];
   // optional packages, which a user may not have
-  const external = ["pg", "nats", "@aws-sdk/client-ec2"].map((name) => `--external:${name}`);
+  const external = ["pg", "@nats-io/transport-node", "@aws-sdk/client-ec2"].map(
+    (name) => `--external:${name}`,
+  );
   await check("esbuild", [...bundle, ...external, `--outfile=${outfile}`], tool(".bin", "esbuild"));
   const { version } = packages.find(({ name }) => name === "isthmus").manifest;
   if ((await check("the bundled command", [outfile, "--version"])) !== version)

@@ -47,16 +47,9 @@ await main(async () => {
   };
   const bill = billOfMaterials(readManifest(root), [runtimePackage, ...included]);
   writeFileSync(join(root, "dist", "isthmus.cdx.json"), bill);
-  const postject = join(root, "node_modules", "postject", "dist", "cli.js");
-  const fuse = ["--sentinel-fuse", "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"];
-  const segment = isMac ? ["--macho-segment-name", "NODE_SEA"] : [];
   for (const one of wanted) {
-    const blob = await prepareBlob(one, bundles);
     const file = join(root, "dist", `isthmus-${one}`);
-    copyFileSync(runtime(one), file);
-    if (isMac) await must("Removing its signature", "codesign", ["--remove-signature", file]);
-    const inject = [postject, file, "NODE_SEA_BLOB", blob, ...fuse, ...segment];
-    await must(`Making dist/isthmus-${one}`, process.execPath, inject, { cwd: cache });
+    await buildBinary(one, bundles, file);
     if (isMac) await must("Signing it", "codesign", ["--force", "--sign", "-", file]);
     chmodSync(file, 0o755);
     console.log(`${Math.round(statSync(file).size / 2 ** 20)} MB`);
@@ -65,12 +58,13 @@ await main(async () => {
 });
 
 /**
- * Packs the scripts in the form in which Node.js finds them in its own executable.
+ * Puts the scripts into a copy of the target's Node.js.
  * @param {string} target
  * @param {Record<string, string>} bundles the path of each bundle by name
- * @returns {Promise<string>} the path of the result
+ * @param {string} output
+ * @returns {Promise<void>}
  */
-async function prepareBlob(target, bundles) {
+async function buildBinary(target, bundles, output) {
   // A code cache is valid only for the architecture and the flags of V8 with which it was made.
   const options = { cwd: cache, env: { ...process.env, NODE_OPTIONS: "" } };
   const assets = { ...bundles };
@@ -82,11 +76,10 @@ async function prepareBlob(target, bundles) {
 
   // Node.js puts the main script's path into the binary, so we keep it relative.
   copyFileSync(join(LIB, "binary-main.cjs"), join(cache, "main.cjs"));
-  const output = join(cache, "isthmus.blob");
-  const config = { main: "main.cjs", output, assets, disableExperimentalSEAWarning: true };
+  const executable = runtime(target);
+  const config = { main: "main.cjs", executable, output, assets, disableExperimentalSEAWarning: true };
   writeFileSync(join(cache, "sea.json"), JSON.stringify(config));
-  await must("Preparing the binary", runtime(here), ["--experimental-sea-config", "sea.json"], options);
-  return output;
+  await must(`Making dist/isthmus-${target}`, runtime(here), ["--build-sea", "sea.json"], options);
 }
 
 async function must(title, command, args, options) {

@@ -2,7 +2,7 @@
 // architectures, the packages, the Helm chart, the source of the Mix package, a bill of materials, the notes
 // from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
-// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names, and ISTHMUS_HELM names a folder
+// ISTHMUS_BASE_IMAGE replaces both images that the Containerfile names, and ISTHMUS_HELM names a folder
 // that has bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
 import { createHash } from "node:crypto";
 import {
@@ -131,7 +131,8 @@ async function makeImages({ version, url }) {
       "--file=deploy/container/Containerfile",
     ];
     const { ISTHMUS_BASE_IMAGE: base } = process.env;
-    const args = [`--build-arg=VERSION=${version}`, ...(base ? [`--build-arg=BASE=${base}`] : [])];
+    const images = base ? [`--build-arg=BASE=${base}`, `--build-arg=LIBATOMIC=${base}`] : [];
+    const args = [`--build-arg=VERSION=${version}`, ...images];
     await must(`Building the image for ${architecture}`, "build", ...options, ...args, `--tag=${image}`, ".");
     const file = join(folder, `isthmus-image-${architecture}.tar`);
     await must("Writing it", "push", image, `docker-archive:${file}:isthmus:${version}`);

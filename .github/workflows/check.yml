@@ -5,11 +5,6 @@ permissions:
   contents: read
 jobs:
   test:
-    strategy:
-      fail-fast: false
-      matrix:
-        # the oldest version that the packages support, and all maintained ones
-        node: ["20.19", 22, 24, 26]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -18,7 +13,7 @@ jobs:
           fetch-depth: 0 # tests read earlier releases from the history
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: sudo apt-get update -qq && sudo apt-get install -y --no-install-recommends erlang-nox erlang-dev elixir
       - run: npm test -- --portable
   macos:
@@ -30,7 +25,7 @@ jobs:
           fetch-depth: 0 # tests read earlier releases from the history
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: brew install erlang elixir openssl
       - run: npm start -- --once
       - run: npm test -- --portable
@@ -45,7 +40,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm start -- --once
       - run: npm run pack
       - run: mkdir "%RUNNER_TEMP%\from-file" "%RUNNER_TEMP%\from-git"
@@ -64,7 +59,7 @@ jobs:
   alpine:
     runs-on: ubuntu-latest
     container:
-      image: node:24-alpine
+      image: node:26-alpine
       options: --init
     timeout-minutes: 20
     steps:

@@ -49,7 +49,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           # the version inside the standalone binary
-          node-version: 24
+          node-version: 26
       # The test script installs the Kubernetes API server, Nomad, a trace collector and other builds of Node.js with micromamba.
       - uses: mamba-org/setup-micromamba@v3
         with:

@@ -1,7 +1,7 @@
 # The same programs in containers. README.md says how to start them.
 # Only the bridges have both cookies, and only they are in both networks.
 x-node: &node
-  image: node:22
+  image: node:26
   volumes: [../..:/isthmus:ro]
   working_dir: /isthmus/examples/service
   init: true

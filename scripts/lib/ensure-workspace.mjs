@@ -9,9 +9,8 @@ const stamp = join(root, "node_modules", ".isthmus-installed");
 
 /** Fails unless this Node.js is new enough; npm's own message for that is hard to read. */
 export function requireNode() {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
-  throw new StepFailed(`Isthmus needs Node.js 20.19 or newer; this is ${process.versions.node}.`);
+  if (Number.parseInt(process.versions.node, 10) >= 26) return;
+  throw new StepFailed(`Isthmus needs Node.js 26 or newer; this is ${process.versions.node}.`);
 }
 
 /** Installs the dependencies from the lockfile, unless they are already installed. */

@@ -11,7 +11,7 @@ export function installNotes({ url, version, image, chart }, isOnNpm) {
   const files = `${url}/releases/download/v${version}`;
   return `### Install
 
-Download the standalone binary. On Arm, its name ends in \`linux-arm64\` or \`macos-arm64\`.
+Download the standalone binary. On Arm, its name ends in \`linux-arm64\` or \`macos-arm64\`. On Debian and Ubuntu, it needs the package \`libatomic1\`.
 
 \`\`\`sh
 curl -fLO ${files}/isthmus-linux-amd64

@@ -67,9 +67,9 @@ class WarmRunner {
       splitting: true,
       format: "esm",
       platform: "node",
-      target: "node20",
+      target: "node26",
       conditions: ["@isthmus/source"],
-      external: ["vitest", "@aws-sdk/*", "@nats-io/*", "bufferutil", "nats", "pg", "utf-8-validate"],
+      external: ["vitest", "@aws-sdk/*", "@nats-io/*", "bufferutil", "pg", "utf-8-validate"],
       banner: {
         js: 'import { createRequire as need } from "node:module"; const require = need(import.meta.url);',
       },

@@ -3,7 +3,6 @@ export const OPTIONAL = [
   "@aws-sdk/client-ec2",
   "@nats-io/transport-node",
   "bufferutil",
-  "nats",
   "pg",
   "pg-native",
   "utf-8-validate",

@@ -9,8 +9,8 @@ import { transform } from "esbuild";
 
 const OPTIONS = {
   loader: "ts",
-  target: "es2023",
-  tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true, target: "es2023" } },
+  target: "es2025",
+  tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true, target: "es2025" } },
 };
 /** The extension of a relative import, in the one format that esbuild prints. */
 const IMPORTED_TS = /(?<=(?:from |import |import\(\s*)"\.[^"]*\.)ts(?=")/g;

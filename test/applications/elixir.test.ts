@@ -54,7 +54,7 @@ describe.skipIf(elixir === undefined)(elixir === undefined ? MISSING : "an Elixi
       LC_ALL: "C.UTF-8",
       ERL_EPMD_PORT: String(epmd.port),
     });
-    for (const end = Date.now() + 40_000; !peer.output.includes("serving\n"); ) {
+    for (const end = Date.now() + 40_000; !peer.output.includes("serving\n");) {
       if (!peer.running || Date.now() > end)
         throw new Error(`Elixir did not serve. It printed:\n${peer.output}`);
       await new Promise((resolve) => setTimeout(resolve, 50));

@@ -137,7 +137,7 @@ it.each([
 });
 
 it("a bundle includes the optional packages that are installed", { tags: ["long"] }, async () => {
-  const optional = ["pg", "@aws-sdk/client-ec2", "nats", "@nats-io/transport-node"];
+  const optional = ["pg", "@aws-sdk/client-ec2", "@nats-io/transport-node"];
   for (const name of optional) {
     const home = join(folder, "node_modules", name);
     mkdirSync(home, { recursive: true });

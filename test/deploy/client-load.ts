@@ -38,6 +38,6 @@ console.log("finished");`;
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
   });
 }

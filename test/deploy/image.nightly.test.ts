@@ -15,6 +15,7 @@ import { until } from "../support/two-clusters.ts";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const architecture = process.arch === "x64" ? "amd64" : process.arch;
 const BASE = "localhost/distroless";
+const LIBATOMIC = "localhost/libatomic";
 
 let folder: string;
 let epmd: Epmd;
@@ -35,14 +36,19 @@ function buildah(command: string, ...args: readonly string[]): string {
   return run("buildah", [...storage, command, ...args]).trim();
 }
 
+function imageOf(name: string, ...packages: readonly string[]): void {
+  const tree = join(folder, name);
+  run("bash", ["scripts/deb-tree.sh", "trixie", tree, ...packages]);
+  const container = buildah("from", "scratch");
+  buildah("copy", "--quiet", container, tree, "/");
+  buildah("commit", "--quiet", container, name);
+}
+
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "isthmus-image-"));
   run(process.execPath, ["scripts/program.mjs", ...(isNightly ? [] : [`linux-${architecture}`])]);
-  const tree = join(folder, "tree");
-  run("bash", ["scripts/deb-tree.sh", "trixie", tree, "base-files", "libc6", "libstdc++6", "libgcc-s1"]);
-  const base = buildah("from", "scratch");
-  buildah("copy", "--quiet", base, tree, "/");
-  buildah("commit", "--quiet", base, BASE);
+  imageOf(BASE, "base-files", "libc6", "libstdc++6", "libgcc-s1");
+  imageOf(LIBATOMIC, "libatomic1");
   epmd = await startEpmd();
   [shop, billing] = await Promise.all([
     startBeam({ name: "shop1@127.0.0.1", cookie: "shop_biscuit", epmdPort: epmd.port }),
@@ -57,7 +63,8 @@ afterAll(async () => {
 });
 
 it("runs from an image without Node.js: it links two clusters, reloads, and a new version keeps the pids that processes hold", async () => {
-  const recipe = ["--format=docker", "--pull-never", `--build-arg=BASE=${BASE}`, "--build-arg=VERSION=1.2.3"];
+  const images = [`--build-arg=BASE=${BASE}`, `--build-arg=LIBATOMIC=${LIBATOMIC}`];
+  const recipe = ["--format=docker", "--pull-never", ...images, "--build-arg=VERSION=1.2.3"];
   buildah("build", "--quiet", ...recipe, "--file=deploy/container/Containerfile", "--tag=isthmus", ".");
   const { config } = JSON.parse(buildah("inspect", "--type=image", "isthmus")).Docker;
   expect(config.User).toBe("65532:65532");
@@ -137,7 +144,7 @@ state_file: /state/state.json
 if (isNightly)
   it.runIf(architecture === "amd64")("is a program for arm64, too, which starts in an emulator", () => {
     const tree = join(folder, "arm64");
-    const libraries = ["libc6", "libstdc++6", "libgcc-s1"].map((name) => `${name}-arm64-cross`);
+    const libraries = ["libc6", "libstdc++6", "libgcc-s1", "libatomic1"].map((name) => `${name}-arm64-cross`);
     run("bash", ["scripts/deb-tree.sh", "bookworm", tree, ...libraries]);
     const program = ["-L", join(tree, "usr/aarch64-linux-gnu"), "dist/isthmus-linux-arm64"];
     const started = spawnSync("qemu-aarch64-static", [...program, "explain", "routes"], {

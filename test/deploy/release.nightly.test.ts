@@ -30,8 +30,9 @@ beforeAll(() => {
   writeFileSync(join(folder, "storage.conf"), storage.join("\n"));
   const env = { CONTAINERS_STORAGE_CONF: join(folder, "storage.conf"), ISTHMUS_BASE_IMAGE: "localhost/base" };
   const buildah = (...args: string[]): string => run("buildah", args, folder, env).trim();
+  const library = "COPY storage.conf /usr/lib/any-linux-gnu/libatomic.so.1";
   for (const architecture of architectures) {
-    writeFileSync(join(folder, "Containerfile"), `FROM scratch\nLABEL of=${architecture}\n`);
+    writeFileSync(join(folder, "Containerfile"), `FROM scratch\n${library}\nLABEL of=${architecture}\n`);
     buildah("build", `--platform=linux/${architecture}`, `--tag=base-${architecture}`, ".");
   }
   buildah("manifest", "create", "localhost/base", ...architectures.map((one) => `localhost/base-${one}`));

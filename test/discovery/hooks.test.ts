@@ -72,7 +72,7 @@ async function run(options: ClusterOptions): Promise<{ cluster: Cluster; events:
 }
 
 async function until(condition: () => boolean | Promise<boolean>, what: string): Promise<void> {
-  for (const end = Date.now() + 20_000; !(await condition()); ) {
+  for (const end = Date.now() + 20_000; !(await condition());) {
     if (Date.now() > end) throw new Error(`gave up waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

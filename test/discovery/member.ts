@@ -3,7 +3,6 @@ import { expect } from "vitest";
 import type { NetworkHost } from "../support/network-namespaces.ts";
 import type { OwnedProcess } from "../support/owned-process.ts";
 
-const LOADER = fileURLToPath(new URL("typescript.mjs", import.meta.url));
 const PROGRAM = fileURLToPath(new URL("member-program.ts", import.meta.url));
 
 /** How long a test waits for what members do. */
@@ -26,7 +25,7 @@ export class Member {
 
   static async start(host: NetworkHost, options: MemberOptions): Promise<Member> {
     // The member imports the built packages, because compiling their sources could make a test time out.
-    const args = ["--import", LOADER, PROGRAM, JSON.stringify(options)];
+    const args = [PROGRAM, JSON.stringify(options)];
     return new Member(await host.start(`${options.strategy} of ${options.name}`, process.execPath, args));
   }
 

@@ -8,7 +8,6 @@ import { ENVIRONMENT } from "../support/tidy.ts";
 import { MISBEHAVIOURS, type Misbehaviour } from "./misbehaviours.ts";
 import { Scene } from "./scene.ts";
 
-const LOADER = fileURLToPath(new URL("../discovery/typescript.mjs", import.meta.url));
 const HOME = fileURLToPath(new URL("../../.test-cache/home", import.meta.url));
 /**
  * A healthy node that takes a feed is only the benchmark's baseline for a frozen one, and its feed never
@@ -42,8 +41,6 @@ describe.each(isNightly ? (["bridge", "trunk"] as const) : (["bridge"] as const)
       ebin,
       count: 100_000,
       env: { ...ENVIRONMENT, HOME },
-      // Without the source condition, the bridges run the built packages, which start much faster.
-      execArgv: ["--import", LOADER],
       modules: { bridge: "@isthmus/bridge", trunk: "@isthmus/trunk" },
     });
     atoms = await scene.ask("atoms");

@@ -7,8 +7,7 @@ import { MISBEHAVIOURS, type Misbehaviour, type Place } from "./misbehaviours.ts
 
 /** A bridge of the build at `packages`, or the misbehaving nodes of one cluster. */
 export type Role =
-  | { readonly bridge: object; readonly modules: Readonly<Modules> }
-  | { readonly place: Place };
+  { readonly bridge: object; readonly modules: Readonly<Modules> } | { readonly place: Place };
 
 export interface Modules {
   readonly bridge: string;

@@ -21,8 +21,6 @@ export interface SceneOptions extends Pick<Place, "erl" | "ebin" | "count"> {
    * What is between the nodes and the service: a bridge, two with a trunk, or nothing, as within one cluster.
    */
   readonly way: "bridge" | "trunk" | "plain";
-  /** Arguments of Node.js that make it run TypeScript. */
-  readonly execArgv: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly modules: Modules;
 }
@@ -103,7 +101,7 @@ export class Scene {
 }
 
 async function start(options: SceneOptions, stops: (() => Promise<unknown>)[]): Promise<Scene> {
-  const { way, erl, ebin, count, execArgv } = options;
+  const { way, erl, ebin, count } = options;
   const [shop, billing] = [await startEpmdServer({ port: 0 }), await startEpmdServer({ port: 0 })];
   stops.push(
     () => shop.close(),
@@ -123,7 +121,8 @@ async function start(options: SceneOptions, stops: (() => Promise<unknown>)[]): 
   await once(target.stdout!, "data");
 
   const run = async (role: Role): Promise<ChildProcess> => {
-    const child = fork(PROGRAM, [JSON.stringify(role)], { execArgv: [...execArgv], env: options.env });
+    // Without our source condition, the bridges run the built packages, which start faster.
+    const child = fork(PROGRAM, [JSON.stringify(role)], { execArgv: [], env: options.env });
     stops.push(() => end(child, () => child.disconnect()));
     const gone = once(child, "exit").then(([code]) =>
       Promise.reject(new Error(`a process ended with ${code}`)),

@@ -14,7 +14,7 @@ export class AtomCache {
    */
   rewrite(frames: Buffer, marks: readonly number[]): Buffer {
     const parts: Buffer[] = [];
-    for (let at = 0, next = 0; at < frames.length; ) {
+    for (let at = 0, next = 0; at < frames.length;) {
       const end = at + 4 + frames.readUInt32BE(at);
       const atoms: Buffer[] = [];
       const terms: Buffer[] = [];

@@ -57,7 +57,7 @@ export class Application {
         bundle: true,
         platform: "node",
         format: "esm",
-        target: "node20",
+        target: "node26",
       });
     }
   }

@@ -280,7 +280,7 @@ describe.each([
     client.node.connection(atom(node))!.pause();
 
     // It confirms more batches whenever the source has gone on. The operating system takes the first ones.
-    for (let made = 0; (await count(id, "closed")) === 0; ) {
+    for (let made = 0; (await count(id, "closed")) === 0;) {
       const before = made;
       made = await count(id, "made");
       expect(made).toBeLessThan(1000);

@@ -19,7 +19,7 @@ export async function bundleCommand(): Promise<void> {
     write: false,
     format: "esm",
     platform: "node",
-    target: "node20",
+    target: "node26",
     conditions: ["@isthmus/source"],
     logLevel: "warning",
     external: OPTIONAL,

@@ -42,7 +42,7 @@ export class ElixirNodes {
       ERL_EPMD_PORT: String(this.epmd.port),
     });
     this.#processes.push(process);
-    for (const end = Date.now() + 120_000; !process.output.includes("ready\n"); ) {
+    for (const end = Date.now() + 120_000; !process.output.includes("ready\n");) {
       if (!process.running || Date.now() > end)
         throw new Error(`${name} is not ready. It printed:\n${process.output}`);
       await new Promise((resolve) => setTimeout(resolve, 50));

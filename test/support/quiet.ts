@@ -14,6 +14,3 @@ process.stderr.write = (chunk, ...rest) => {
 afterAll(() => {
   process.stderr.write = write;
 });
-
-// The AWS SDK warns that its later versions will need a newer Node.js.
-process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";

@@ -149,7 +149,7 @@ class Connection implements RawPeer {
   async take(matches: (frame: Buffer) => boolean = () => true, timeoutMs = 30_000): Promise<Buffer> {
     // Searching thousands of frames again for each new one would use up the timeout.
     let at = 0;
-    for (const end = Date.now() + timeoutMs; ; ) {
+    for (const end = Date.now() + timeoutMs; ;) {
       for (; at < this.received.length; at++)
         if (matches(this.received[at]!)) return this.received.splice(at, 1)[0]!;
       if (!this.open) throw new Error("the node closed the connection");

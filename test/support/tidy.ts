@@ -31,7 +31,7 @@ export function marked(): string[] {
 /** Stops the processes of the test file that has ended. @throws if any others are left */
 export async function stopOwned(): Promise<void> {
   await Promise.all([...owned].map((process) => process.stop()));
-  for (const end = Date.now() + 20_000; marked().length > 0 && Date.now() < end; ) await sleep(50);
+  for (const end = Date.now() + 20_000; marked().length > 0 && Date.now() < end;) await sleep(50);
   const left = marked();
   if (left.length === 0) return;
   for (const line of left) process.kill(Number.parseInt(line, 10), "SIGKILL");

@@ -113,7 +113,7 @@ describe("much on a trunk", () => {
       );
     // calls while the messages arrive at the bridge, and after. Few at once: a node that reads nothing for 10
     // s is disconnected
-    for (let arrived = false; !arrived; ) {
+    for (let arrived = false; !arrived;) {
       arrived = waiting() > 0.75 * COUNT * MIB;
       const answers = await calling.eval(
         `lists:usort([gen_server:call({orders, ${BRIDGE}}, {add, N, 1}) - N || N <- lists:seq(1, 100)])`,

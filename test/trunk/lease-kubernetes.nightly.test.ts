@@ -20,7 +20,6 @@ const { parseAllDocuments } = createRequire(new URL("../../packages/isthmus/pack
   "yaml",
 ) as { parseAllDocuments(text: string): readonly { toJS(): ApiObject }[] };
 
-const LOADER = fileURLToPath(new URL("../discovery/typescript.mjs", import.meta.url));
 const CONTENDER = fileURLToPath(new URL("lease-contender.ts", import.meta.url));
 const patiently = { timeout: 30_000, interval: 20 };
 const ttlMs = 3_000;
@@ -255,7 +254,7 @@ describe.skipIf(kubernetesMissing)(
 
     it("of three processes that are stopped, killed and started only one holds it at a time", async () => {
       const given = JSON.stringify({ options: options("fought-over"), keepMs: 2_000 });
-      const args = ["--conditions=@isthmus/source", "--import", LOADER, CONTENDER, given];
+      const args = ["--conditions=@isthmus/source", CONTENDER, given];
       const all: OwnedProcess[] = [];
       const startOne = async (): Promise<OwnedProcess> => {
         const one = ending(await OwnedProcess.start("contender", process.execPath, args, {}), (it) =>

@@ -1,4 +1,4 @@
-import { connect } from "nats";
+import { connect } from "@nats-io/transport-node";
 import { describe, expect, it } from "vitest";
 import { TrunkAcceptor } from "../../packages/trunk/src/acceptor.ts";
 import { type DialOptions, dialTrunk } from "../../packages/trunk/src/dial.ts";
@@ -220,7 +220,7 @@ describe("a trunk over NATS", () => {
     expect(south.ledger.events).toEqual([]);
   });
 
-  it("reports that the npm package nats is missing", async () => {
+  it("reports that the NATS client is missing", async () => {
     const load = async (): Promise<never> => {
       throw new Error("Cannot find package");
     };

@@ -29,7 +29,7 @@ beforeAll(async () => {
     conditions: ["@isthmus/source"],
     external: ["@opentelemetry/api"],
     logLevel: "error",
-    target: "node20",
+    target: "node26",
     outfile,
   });
   Object.assign(other, createRequire(import.meta.url)(outfile));

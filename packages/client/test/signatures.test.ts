@@ -126,12 +126,7 @@ it("a worker's handlers can be typed with an interface", () => {
 
 it("one type has the error codes of all packages below the client", () => {
   type Common =
-    | "NO_NODE"
-    | "CALL_TIMEOUT"
-    | "EPMD_TIMEOUT"
-    | "ETF_ATOM_INVALID"
-    | "TLS_CLOSED"
-    | "NODE_NAME_INVALID";
+    "NO_NODE" | "CALL_TIMEOUT" | "EPMD_TIMEOUT" | "ETF_ATOM_INVALID" | "TLS_CLOSED" | "NODE_NAME_INVALID";
   expectTypeOf<Common | "HOST_LOOKUP_FAILED" | "OPTION_INVALID">().toExtend<ErrorCode>();
   expectTypeOf<"NO_NODES">().not.toExtend<ErrorCode>();
 });

@@ -20,7 +20,7 @@ export interface NatsDialerOptions extends NatsOptions {
   /** The names of our site and the remote site, as given to {@link dialTrunk}. */
   readonly site: string;
   readonly peer: string;
-  /** Loads the NATS client library. @default loads the npm package `nats` */
+  /** Loads the NATS client library. @default loads the npm package `@nats-io/transport-node` */
   readonly load?: () => Promise<NatsPackage>;
 }
 

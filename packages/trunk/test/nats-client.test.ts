@@ -71,13 +71,10 @@ it("names the option for a private CA, over NATS and over WebSocket", async () =
   await expect(open(signal, "link")).rejects.toThrow("set tls.ca");
 });
 
-it.each([
-  ["nats", () => import("nats")],
-  ["@nats-io/transport-node", () => import("nats-transport-node")],
-])("sends no password to a tls:// server that does not encrypt, with %s", async (_, load) => {
+it("sends no password to a tls:// server that does not encrypt", async () => {
   const server = await startServer(createServer());
   const address = `tls://me:s3cret@127.0.0.1:${server.port}`;
-  await expect(connectNats({ servers: address }, signal, load)).rejects.toMatchObject({
+  await expect(connectNats({ servers: address }, signal)).rejects.toMatchObject({
     code: "TRUNK_UNREACHABLE",
     message: expect.stringMatching(/does not offer TLS.*replace tls:\/\/ with nats:\/\//),
   });

@@ -202,10 +202,10 @@ describe("subjects of a trunk over NATS", () => {
     await exchange(billing);
   });
 
-  it("@nats-io/transport-node carries a link and reports what is denied", async () => {
+  it("one link works while the status of another says what is denied", async () => {
     const stock = (from: string, to: string) => [`isthmus.trunk.${from}.${to}.*.shop.stock`];
     const nats = await server({ ...BOTH, north: rights("north", { publish: stock("north", "south") }) });
-    const as = (user: string) => ({ ...nats.as(user), load: () => import("nats-transport-node") });
+    const as = (user: string) => nats.as(user);
     const [allowed, denied] = (await twoSites({ as }, BILLING, STOCK)) as [Ends, Ends];
     await up(allowed);
     await exchange(allowed);

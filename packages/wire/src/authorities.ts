@@ -21,20 +21,12 @@ const HASHED_NAME = /^[0-9a-f]{8}\.\d+$/;
 /** Client certificates are renewed, so the contexts of old ones must not pile up. */
 const MAX_CONTEXTS = 16;
 
-/** Node.js has this function since 22.15. It is the only way to read the stores of macOS and Windows. */
-const { getCACertificates } = tls as { getCACertificates?: (type: "default" | "system") => string[] };
-
 let authorities: string[] | undefined;
 /**
  * Parsing the certificates blocks the event loop for tens of milliseconds, which is too slow for every
  * request.
  */
 const contexts = new Map<string, SecureContext>();
-
-/** Whether this Node.js can read the system's CAs. */
-export function readsSystemAuthorities(): boolean {
-  return getCACertificates !== undefined || !["darwin", "win32"].includes(process.platform);
-}
 
 /**
  * Returns the TLS options to add to a client's own. Without a `ca`, they trust the system's CAs, Node.js's
@@ -66,9 +58,9 @@ function readAuthorities(): string[] {
       .flatMap((folder) => orNothing(() => trustedFiles(folder, readdirSync(folder)))),
   ];
   const all = [
-    ...(getCACertificates?.("default") ?? tls.rootCertificates),
+    ...tls.getCACertificates("default"),
     // On Linux, this list has every file of the system's folder.
-    ...(process.platform === "linux" ? [] : orNothing(() => getCACertificates?.("system") ?? [])),
+    ...(process.platform === "linux" ? [] : orNothing(() => tls.getCACertificates("system"))),
     ...files.flatMap((file) => orNothing(() => certificatesOf(file))),
   ];
   return [...new Map(all.map((pem) => [pem.replace(/\s/g, ""), pem])).values()];

@@ -34,8 +34,7 @@ function listenTo(signal: AbortSignal): Waiting {
 
 /**
  * Runs `work` with a signal that is aborted when one of `signals` is. Use this instead of `AbortSignal.any`
- * in a loop. On Node.js 20, each result of that function leaves a record in its sources, and stays in memory
- * while it has a listener.
+ * in a loop. Each result of that function stays in memory while it has a listener.
  */
 export async function withAnySignal<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -130,7 +130,8 @@ cp "$PROJECT"/LICENSE context
 until ctr version &>/dev/null; do sleep 0.2; done
 image pause:1 --file Containerfile pause
 image base:1 --file Containerfile "$BASE"
-image "isthmus:$VERSION" --file "$PROJECT/deploy/container/Containerfile" --build-arg BASE=localhost/base:1 context
+image "isthmus:$VERSION" --file "$PROJECT/deploy/container/Containerfile" --build-arg BASE=localhost/base:1 \
+  --build-arg LIBATOMIC=localhost/base:1 context
 
 until kubectl get --raw /readyz &>/dev/null; do sleep 0.5; done
 controllers=deployment,replicaset,statefulset,endpointslice,serviceaccount,root-ca-cert-publisher,garbagecollector

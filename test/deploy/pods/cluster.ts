@@ -27,8 +27,8 @@ export async function startCluster(): Promise<Cluster> {
   const [runtime, base] = [join(services, "containerd"), join(services, "base-image")];
   const unpack = (...args: string[]) => exec("bash", [join(root, "scripts/deb-tree.sh"), ...args]);
   await unpack("bookworm", runtime, "containerd", "runc", "containernetworking-plugins");
-  // The real base image is made of the same Debian packages.
-  await unpack("trixie", base, "base-files", "libc6", "libstdc++6", "libgcc-s1");
+  // The real base images are made of the same Debian packages.
+  await unpack("trixie", base, "base-files", "libc6", "libstdc++6", "libgcc-s1", "libatomic1");
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   await exec(process.execPath, ["scripts/program.mjs", `linux-${architecture}`], { cwd: root });
 

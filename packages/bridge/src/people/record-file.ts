@@ -41,7 +41,7 @@ export class RecordFile {
     const file = this.open();
     const bytes = Buffer.from(`${this.#isTorn ? "\n" : ""}${line}\n`);
     try {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         at += writeSync(file, bytes, at);
         this.#isTorn = bytes[at - 1] !== NEWLINE;
       }

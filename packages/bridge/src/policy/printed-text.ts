@@ -110,7 +110,7 @@ function takeText(): Edit {
 function escapeBinary(binary: Uint8Array): Uint8Array {
   const escaped = Buffer.allocUnsafe(LONGEST_ESCAPE * binary.length);
   let end = BINARY_HEADER_BYTES;
-  for (let at = BINARY_HEADER_BYTES; at < binary.length; ) {
+  for (let at = BINARY_HEADER_BYTES; at < binary.length;) {
     const size = printableSize(binary, at);
     if (size === 0) for (const byte of ESCAPES[binary[at++]!]!) escaped[end++] = byte;
     for (let left = size; left > 0; left--) escaped[end++] = binary[at++]!;

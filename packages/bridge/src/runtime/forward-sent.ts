@@ -32,7 +32,7 @@ export async function forwardSent(
   // On a slow line, one large message can take longer than `IDLE_MS`.
   const isDraining = (to: BridgedCluster): boolean =>
     to.connections().some((one) => stateOf(one).lanes.bytes > 0 && !to.health.silent.has(one.peer));
-  for (let before = -1; left() > 0 && (forwarded() > before || clusters.some(isDraining)); ) {
+  for (let before = -1; left() > 0 && (forwarded() > before || clusters.some(isDraining));) {
     before = forwarded();
     if (await atMost(clock, Math.min(IDLE_MS, left()), done)) return;
   }

@@ -253,7 +253,7 @@ export class FrameWriter {
    */
   nextFragment(): void {
     let frame = this.#queues.next();
-    for (let budget = SIZES.fragmentBytes; budget > 0 && frame !== undefined; ) {
+    for (let budget = SIZES.fragmentBytes; budget > 0 && frame !== undefined;) {
       budget -= this.#send(frame) + FRAME_CHARGE;
       if (frame.bytes === 0) frame = this.#queues.shift();
     }

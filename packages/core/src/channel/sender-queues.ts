@@ -80,7 +80,7 @@ export class SenderQueues<T> {
    */
   next(): T | undefined {
     // Try the rest of this round, and then one full round.
-    for (let rounds = 0; rounds < 2; ) {
+    for (let rounds = 0; rounds < 2;) {
       const { value, done } = this.#turns.next();
       if (done === true) {
         this.#turns = this.#queues.entries();

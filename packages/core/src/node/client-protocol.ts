@@ -77,15 +77,7 @@ export type ClientVerb = "hello" | "ping" | "heartbeats" | "subscribe" | "unsubs
 
 /** The word that follows the token in a bridge's message. */
 export type BridgeVerb =
-  | "state"
-  | "answer"
-  | "refused"
-  | "heartbeat"
-  | "event"
-  | "flow"
-  | "gap"
-  | "removed"
-  | "reloaded";
+  "state" | "answer" | "refused" | "heartbeat" | "event" | "flow" | "gap" | "removed" | "reloaded";
 
 /**
  * Reads one of the protocol's words, typed so that a comparison with a misspelt word does not compile. A

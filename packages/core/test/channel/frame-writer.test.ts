@@ -29,7 +29,7 @@ function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
   /** Reads the frames that are ready to send. */
   const sent = (): { from: number; message: Term }[] => {
     const got: { from: number; message: Term }[] = [];
-    for (let bytes = taken(); bytes.length > 0; ) {
+    for (let bytes = taken(); bytes.length > 0;) {
       const end = 4 + bytes.readUInt32BE(0);
       const signal = reader.read(bytes, 4, end);
       if (signal?.kind === SIGNAL.SEND) {
@@ -45,7 +45,7 @@ function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
   /** Reads the frames that are ready to send. Each message is a number, or a tuple that starts with one. */
   const numbers = (): Term[] => {
     const got: Term[] = [];
-    for (let bytes = taken(); bytes.length > 0; ) {
+    for (let bytes = taken(); bytes.length > 0;) {
       const end = 4 + bytes.readUInt32BE(0);
       const signal = reader.read(bytes, 4, end);
       if (signal !== undefined) {

@@ -13,7 +13,7 @@ class Busy {
   /** The cluster of each chunk, in the order of processing. */
   readonly seen: string[] = [];
   process = (): void => {
-    for (const start = performance.now(); performance.now() - start < 3; );
+    for (const start = performance.now(); performance.now() - start < 3;);
   };
 
   connect(stream: Duplex, [localName, peer]: [string, string], cluster: string, room?: FragmentRoom) {

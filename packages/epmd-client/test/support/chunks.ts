@@ -10,7 +10,7 @@ export function cuts(bytes: Buffer): { readonly how: string; readonly chunks: Bu
 function randomCut(bytes: Buffer, seed: number): Buffer[] {
   const chunks: Buffer[] = [];
   let state = seed * 2654435761;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
     const length = 1 + (state % 7);
     chunks.push(bytes.subarray(at, at + length));

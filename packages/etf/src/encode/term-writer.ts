@@ -648,7 +648,7 @@ export class TermWriter {
   #numbers(items: readonly Term[], length: number): number {
     let index = 0;
     let at = this.position;
-    for (let end = 0; index === end && index < length; ) {
+    for (let end = 0; index === end && index < length;) {
       // Reserve space for a batch of numbers at once.
       end = Math.min(length, index + 64);
       at = this.#reserve(11 * (end - index), at);

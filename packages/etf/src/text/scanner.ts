@@ -77,7 +77,7 @@ export class TextScanner {
       throw this.error("triple-quoted strings are not supported, so write an ordinary string");
 
     const out = new TextBuilder();
-    for (let start = this.at; ; ) {
+    for (let start = this.at; ;) {
       const character = this.text[this.at];
       if (character === undefined) throw this.error("expected a closing quote");
       this.at++;

@@ -30,7 +30,7 @@ function copy(term: string, { target = {}, units = 0, copier = new TermCopier({ 
   const before = { ...QUICK_PASS_BYTES };
   const args = [bytes, 0, bytes.length, ATOM_REFS, new TermWriter(), { ...TARGET, ...target }] as const;
   if (units === 0) copier.copy(...args);
-  else for (let isDone = copier.start(...args, units); !isDone; ) isDone = copier.resume(units);
+  else for (let isDone = copier.start(...args, units); !isDone;) isDone = copier.resume(units);
 
   const confirmed = QUICK_PASS_BYTES.confirmed - before.confirmed;
   return { size: hex(term).length, confirmed, wasted: QUICK_PASS_BYTES.wasted - before.wasted, copier };

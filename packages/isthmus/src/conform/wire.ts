@@ -98,7 +98,7 @@ export class Wire {
   ): Promise<Buffer> {
     const end = Date.now() + timeoutMs;
     const head = this.#lengthBytes;
-    for (let needed = head; ; ) {
+    for (let needed = head; ;) {
       if (this.#size >= needed) {
         const all = this.#joined();
         needed = head + all.readUIntBE(0, head);

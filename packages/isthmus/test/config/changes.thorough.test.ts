@@ -216,7 +216,7 @@ describe("a complete file", () => {
     const text = json(yaml);
     const random = numbers(2);
     const places = placesIn(text, random);
-    for (let i = 0; i < (isNightly ? 1000 : 200); ) {
+    for (let i = 0; i < (isNightly ? 1000 : 200);) {
       const [one, other] = [0, 1].map(() => places[random(places.length)]!).sort((a, b) => a.start - b.start);
       if (one!.end > other!.start) continue;
       const [first, second] = [one!, other!].map(({ others }) => others[random(others.length)]!);

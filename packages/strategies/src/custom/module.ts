@@ -12,8 +12,7 @@ export interface CustomModuleContext extends Pick<StrategyContext, "self" | "log
 
 /** A module's default export: a strategy, or a function that is called on each poll. */
 export type CustomModule =
-  | { readonly strategy: Strategy }
-  | { readonly discover: (context: CustomModuleContext) => unknown };
+  { readonly strategy: Strategy } | { readonly discover: (context: CustomModuleContext) => unknown };
 
 /**
  * Loads a module whose default export is a strategy, a result of `defineStrategy`, or a function that returns

@@ -67,7 +67,7 @@ export function etcdApi(given: Options): EtcdCall {
         // configure the clients before you turn authentication on.
         (error: unknown) => (isAuthenticationOff(error) ? undefined : Promise.reject(error)),
       );
-    for (let index = current, left = endpoints.length, expired = 0; ; ) {
+    for (let index = current, left = endpoints.length, expired = 0; ;) {
       const [member, hadToken] = [endpoints[index] as string, token !== undefined];
       try {
         if (name) token ??= await logIn(member);

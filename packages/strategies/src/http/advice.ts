@@ -49,7 +49,7 @@ export function certificateAdvice(code: string, remedies: Remedies = STRATEGY_RE
     return `The server's certificate does not match the host in the URL. ${remedies.otherHost}`;
   if (/CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA/.test(code))
     return `The server requires a client certificate that it trusts. ${remedies.clientCertificate}`;
-  // Node.js 24 refuses keys that Node.js 20 accepts, and has no code of its own for a server's weak key.
+  // Node.js has no code of its own for a server's weak key.
   if (code === "UNSPECIFIED" || /_KEY_TOO_SMALL$|_MD_TOO_WEAK$/.test(code))
     return `${code === "UNSPECIFIED" ? "The server's" : "Our"} certificate may be too weak for this version of Node.js. An RSA key needs at least 2048 bits, and the signature needs SHA-256.`;
   if (/^ERR_OSSL_/.test(code))
