@@ -11,7 +11,7 @@
 // by commas.
 import { setTimeout } from "node:timers/promises";
 import { atom } from "@isthmus/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { isNightly } from "../support/nightly.ts";
 import { Deployment, type Topology } from "./deployment.ts";
@@ -104,7 +104,7 @@ const ALL_FAULTS = { ...FAULTS, ...OVERLAPPING_FAULTS };
 const TOPOLOGIES: Topology[] = ["one bridge", "a pool", "two sites"];
 const wanted = process.env["ISTHMUS_FAULTS"]?.split(",") ?? Object.keys(ALL_FAULTS);
 
-function planFor(topology: Topology, index: number) {
+async function planFor(topology: Topology, index: number) {
   const isPool = topology === "a pool";
   const names = wanted.filter((name) => isPool || !(name in OVERLAPPING_FAULTS));
   const count = isNightly || isPool ? names.length : Math.min(3, names.length);
@@ -112,10 +112,10 @@ function planFor(topology: Topology, index: number) {
     faults: fc.shuffledSubarray(names, { minLength: count, maxLength: count }),
     choices: fc.array(fc.nat(1), { minLength: count, maxLength: count }),
   });
-  return { topology, isPool, ...fc.sample(plans, TOPOLOGIES.length)[index]! };
+  return { topology, isPool, ...(await fc.sample(plans, { numRuns: TOPOLOGIES.length }))[index]! };
 }
 
-it.for(TOPOLOGIES.map(planFor))(
+it.for(await Promise.all(TOPOLOGIES.map(planFor)))(
   "the promises hold with $topology",
   { timeout: 600_000 },
   async ({ topology, isPool, faults, choices }, { onTestFailed }) => {

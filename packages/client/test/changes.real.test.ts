@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { terms } from "../../etf/test/support/arbitraries.ts";
@@ -53,7 +53,7 @@ const CHANGES: Record<string, (order: Any, line: Any, from: Any, i: number) => v
 it("a change made in JavaScript gives the same term as that change made in Elixir", async () => {
   const change = fc.tuple(fc.constantFrom(...Object.keys(CHANGES)), fc.nat(9), fc.nat(9));
   await fc.assert(
-    fc.asyncProperty(fc.nat(), fc.array(change, { maxLength: 6 }), async (seed, changes) => {
+    fc.property(fc.nat(), fc.array(change, { maxLength: 6 }), async (seed, changes) => {
       const order = (await shop.call("Changes", "order", [seed])) as Any;
       for (const [name, i, j] of changes) {
         const { lines } = order;
@@ -88,7 +88,7 @@ it("a term that is copied or moved to another place keeps its meaning, or is ref
     (list) => Object.assign(list, { 0: copy(list.at(-1)) }),
   ];
   await fc.assert(
-    fc.asyncProperty(fc.array(parts, { minLength: 1, maxLength: 6 }), fc.nat(4), async (list, edit) => {
+    fc.property(fc.array(parts, { minLength: 1, maxLength: 6 }), fc.nat(4), async (list, edit) => {
       await erpc.call(SHOP, "Elixir.Judge", "keep", [list]);
       const changed = (edits[edit] as (typeof edits)[0])((await shop.call("Judge", "kept", [])) as Any[]);
       const expected = await shop.call("Changes", "edit", [edit]);

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import * as etf from "@isthmus/etf";
 import { clientValues } from "@isthmus/etf/internal";
 import { build } from "esbuild";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { terms } from "../../etf/test/support/arbitraries.ts";
 import * as client from "../src/index.ts";
@@ -43,7 +43,7 @@ afterAll(() => {
 
 const source = (value: unknown) => etf.inspectTerm(client.toTerm(value), { syntax: "elixir" });
 
-it("any term of another copy is encoded, compared and printed as our own", () => {
+it("any term of another copy is encoded, compared and printed as our own", async () => {
   expect(other.etf.Atom).not.toBe(etf.Atom);
   const property = fc.property(terms(), (own) => {
     const foreign = other.etf.decode(etf.encode(own));
@@ -51,7 +51,7 @@ it("any term of another copy is encoded, compared and printed as our own", () =>
     expect(etf.equals(foreign, own)).toBe(true);
     expect(etf.inspectTerm(foreign)).toBe(etf.inspectTerm(own));
   });
-  fc.assert(property, { seed: 39, numRuns: 200 });
+  await fc.assert(property, { seed: 39, numRuns: 200 });
 });
 
 it("values that another copy has made or received keep their types", () => {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { inspectTerm } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import { terms } from "../../etf/test/support/arbitraries.ts";
@@ -137,7 +137,7 @@ describe("Elixir finds the same value", () => {
     // In OTP 25, 0.0 and -0.0 are the same key.
     const parts = terms({ funs: false, negativeZero: false });
     await fc.assert(
-      fc.asyncProperty(fc.array(parts, { minLength: 20, maxLength: 40 }), async (list) => {
+      fc.property(fc.array(parts, { minLength: 20, maxLength: 40 }), async (list) => {
         await erpc.call(SHOP, "Elixir.Judge", "keep", [list]);
         expect(await shop.call("Judge", "kept?", [await shop.call("Judge", "kept", [])])).toBe(true);
       }),
@@ -147,7 +147,7 @@ describe("Elixir finds the same value", () => {
 
   it("in any new value, before and after a round trip", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(newValues, { minLength: 10, maxLength: 20 }), async (pairs) => {
+      fc.property(fc.array(newValues, { minLength: 10, maxLength: 20 }), async (pairs) => {
         const source = `[${pairs.map(([, text]) => text).join(", ")}]`;
         const value = pairs.map(([made]) => made);
         expect(await shop.call("Judge", "same?", [source, value])).toBe(true);
@@ -160,7 +160,7 @@ describe("Elixir finds the same value", () => {
   it("in any date, which is the same moment", async () => {
     const date = fc.date({ min: new Date("0000-01-01"), max: new Date("9999-12-31"), noInvalidDate: true });
     await fc.assert(
-      fc.asyncProperty(date, async (moment) => {
+      fc.property(date, async (moment) => {
         const expected = [moment.toISOString(), moment.getTime()];
         expect(await shop.call("Judge", "moment", [moment])).toEqual(expected);
       }),

@@ -2,7 +2,7 @@
 import { startPg, startPhoenixPubSub } from "@isthmus/core";
 import { atom as bareAtom, decode, encode, inspectTerm, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { expect, it, vi } from "vitest";
 import { atom, fromTerm, keyword, stringKeys, struct, toTerm, tuple } from "../src/index.ts";
@@ -18,7 +18,7 @@ it("a cast of any size resolves only when it has been handed to the operating sy
   const connection = shop.node.connection(bareAtom(fake.name));
   let sent = 0;
   const sizes = fc.array(fc.constantFrom(0, 100, 70_000, 3_000_000), { minLength: 1, maxLength: 4 });
-  const property = fc.asyncProperty(sizes, async (all) => {
+  const property = fc.property(sizes, async (all) => {
     let total = connection?.sent as number;
     const casts = all.map(async (size) => {
       total += size + 1;
@@ -131,7 +131,7 @@ it("a client whose generated name is taken gets another one, and keeps its subsc
   expect(await fake.call(workers.members(atom("mailer"))[0], atom("ping"))).toBe(1);
 });
 
-it("the client's values are the same terms for core and etf as for the client", () => {
+it("the client's values are the same terms for core and etf as for the client", async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
@@ -146,7 +146,7 @@ it("the client's values are the same terms for core and etf as for the client", 
   const property = fc.property(value, (one) => {
     expect(source(decode(encode(one as Term)))).toBe(source(toTerm(one)));
   });
-  fc.assert(property, { seed: 39, numRuns: 200 });
+  await fc.assert(property, { seed: 39, numRuns: 200 });
 });
 
 it("an undefined property is always left out, and a value that is not a plain object is refused", () => {

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import { raise } from "@isthmus/core";
 import { atom as bareAtom, parseTerm, type Term, tuple as termTuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { atom, charlist, fromTerm, keyword, ok, stringKeys, struct, toTerm, tuple } from "../src/index.ts";
@@ -50,7 +50,7 @@ it("no error shows a string or a number that was sent or echoed, but its context
     call: (request) => raise("exit", termTuple(bareAtom("function_clause"), [frame([request])])),
   });
   const shop = await open();
-  const property = fc.asyncProperty(secrets, async (value) => {
+  const property = fc.property(secrets, async (value) => {
     const errors = await Promise.all([
       caught(shop.call("accounts", "match", [value])),
       caught(shop.call("accounts", "throw", [value])),
@@ -125,7 +125,7 @@ it("the errors of a changeset are shown, also nested ones and in a failed Multi"
 });
 
 it("ok() throws for every tuple that starts with :error, however it is given", async () => {
-  const property = fc.asyncProperty(fc.array(fc.integer(), { maxLength: 4 }), async (rest) => {
+  const property = fc.property(fc.array(fc.integer(), { maxLength: 4 }), async (rest) => {
     const term = termTuple(bareAtom("error"), ...rest);
     for (const reply of [
       term,

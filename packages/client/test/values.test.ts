@@ -1,7 +1,7 @@
 import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
 import { atom as bareAtom, equals, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { terms } from "../../etf/test/support/arbitraries.ts";
 import {
@@ -25,8 +25,8 @@ const sent = (value: unknown, profile: ProfileName = "elixir") =>
 const received = (value: unknown): any => fromTerm(toTerm(value));
 
 describe.each<ProfileName>(["elixir", "erlang"])("with the profile %s", (profile) => {
-  it("every term survives a round trip unchanged", () => {
-    fc.assert(
+  it("every term survives a round trip unchanged", async () => {
+    await fc.assert(
       fc.property(terms(), (term) => {
         const back = toTerm(fromTerm(new Tuple([term]), profile), profile) as Tuple;
         if (!equals(back.elements[0] as Term, term))

@@ -1,7 +1,7 @@
 // The promise: for any result of a worker, Elixir gets an equal value or the call fails.
 import { fileURLToPath } from "node:url";
 import { silentLogger } from "@isthmus/wire/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
 import type { Client } from "../src/index.ts";
@@ -96,7 +96,7 @@ const RUNS = { seed: 1, numRuns: 400 };
 it("a result arrives as an equal term, or fails", async () => {
   let failures = 0;
   await fc.assert(
-    fc.asyncProperty(results, async (value) => {
+    fc.property(results, async (value) => {
       result = value;
       const [outcome, got] = await shop.call("Results", "term", []);
       if (outcome === "ok") expect(got).toBe(describe([value]));
@@ -110,7 +110,7 @@ it("a result arrives as an equal term, or fails", async () => {
 
 it("with json: true, a result arrives as its JSON, and fails exactly if that has lost something", async () => {
   await fc.assert(
-    fc.asyncProperty(results, async (value) => {
+    fc.property(results, async (value) => {
       result = value;
       const [outcome, got] = await shop.call("Results", "json", []);
       expect(outcome).toBe(isLossy(value) ? "error" : "ok");

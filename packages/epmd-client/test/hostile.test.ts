@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { NodeRegistry } from "../src/registry.ts";
 import {
@@ -48,8 +48,8 @@ function chunksOf(whole: Buffer, lengths: readonly number[]): Buffer[] {
 }
 
 describe("the server state machine", () => {
-  it("survives any bytes on any connections, and stays within its limits", () => {
-    fc.assert(
+  it("survives any bytes on any connections, and stays within its limits", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const registry = new NodeRegistry(LIMITS);
         const machines = new Map<number, ServerConnection>();
@@ -91,8 +91,8 @@ describe("the server state machine", () => {
     );
   });
 
-  it("gives the same answer wherever a request is cut after its length", () => {
-    fc.assert(
+  it("gives the same answer wherever a request is cut after its length", async () => {
+    await fc.assert(
       fc.property(request, cutting, (whole, lengths) => {
         fc.pre(whole.length >= 2 && whole.length === 2 + whole.readUInt16BE(0));
         const answer = (chunks: Buffer[]) => {
@@ -129,8 +129,8 @@ describe("the reply readers", () => {
     "\0\0\x11\x11name ",
   );
 
-  it.each(formats)("survive any bytes: %s", (_, format) => {
-    fc.assert(
+  it.each(formats)("survive any bytes: %s", async (_, format) => {
+    await fc.assert(
       fc.property(start, bytes(300), cutting, (head, rest, lengths) => {
         const whole = Buffer.concat([Buffer.from(head, "latin1"), rest]);
         const outcome = (chunks: Buffer[]): unknown => {

@@ -13,7 +13,7 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { type RawIdentifier, TermCopier, type TermTarget } from "@isthmus/etf/raw";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { generator, input } from "./fuzz.ts";
 import { atomRefs } from "./support/agreement.ts";
@@ -44,7 +44,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
       ...corners
         .filter((term) => release >= 27 || !Object.is((term as { value?: number }).value, -0))
         .map((term) => [term]),
-      ...batches(arbitrary(), 40, 100),
+      ...(await batches(arbitrary(), 40, 100)),
     ]) {
       const answer = await beam.again(encode(sample));
       const back = decode(answer) as readonly Term[];
@@ -57,7 +57,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
   });
 
   it("reads formats of older releases and compressed terms", async () => {
-    for (const sample of batches(arbitrary(), 10, 50)) {
+    for (const sample of await batches(arbitrary(), 10, 50)) {
       for (const options of [{ otpRelease: 25 }, { compressed: true }, { compressed: 9 }]) {
         const back = decode(await beam.again(encode(sample, options)));
         expect(equals(back, sample)).toBe(true);
@@ -66,7 +66,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
   });
 
   it("decodes the copier's output", async () => {
-    for (const sample of batches(arbitrary(), 10, 50)) {
+    for (const sample of await batches(arbitrary(), 10, 50)) {
       // Keys that differ only in their node would become the same key.
       const terms = sample.filter((term) => codeOf(() => decode(copyOf(term))) === undefined);
       expect(terms.length).toBeGreaterThan(sample.length / 2);
@@ -94,7 +94,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
   });
 
   it("has the same order of terms", async () => {
-    for (const sample of batches(terms({ funs: false, negativeZero: release >= 27 }), 20, 60)) {
+    for (const sample of await batches(terms({ funs: false, negativeZero: release >= 27 }), 20, 60)) {
       const pairs: Tuple[] = [];
       for (const a of sample) for (const b of sample.slice(0, 20)) pairs.push(tuple(a, b));
       const answers = decode(await beam.compare(encode(pairs))) as readonly (number | Atom)[];
@@ -114,7 +114,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
   });
 
   it("parses the output of inspectTerm as the same term", async () => {
-    for (const sample of batches(terms({ identifiers: false, negativeZero: release >= 27 }), 10, 40)) {
+    for (const sample of await batches(terms({ identifiers: false, negativeZero: release >= 27 }), 10, 40)) {
       for (const term of sample) {
         const source = `${inspectTerm(term)}.`;
         expect(equals(decode(await beam.evaluate(source)), term), source).toBe(true);
@@ -192,7 +192,7 @@ function copyOf(term: Term): Buffer {
   return writer.take();
 }
 
-function batches(arbitrary: fc.Arbitrary<Term>, count: number, size: number): Term[][] {
-  const all = fc.sample(arbitrary, { numRuns: count * size, seed: 4711 });
+async function batches(arbitrary: fc.Arbitrary<Term>, count: number, size: number): Promise<Term[][]> {
+  const all = await fc.sample(arbitrary, { numRuns: count * size, seed: 4711 });
   return Array.from({ length: count }, (_, index) => all.slice(index * size, (index + 1) * size));
 }

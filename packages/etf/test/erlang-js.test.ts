@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { atom, decode, encode, equals, Float, NativeRecord, type Term } from "@isthmus/etf";
 import { type ErlangJsNamespace, erlangJs } from "@isthmus/etf/erlang-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { terms } from "./support/arbitraries.ts";
 import { codeOf } from "./support/code.ts";
@@ -125,8 +125,8 @@ describe("where erlang_js is correct", () => {
 });
 
 describe("the adapter", () => {
-  it("restores every term", () => {
-    fc.assert(
+  it("restores every term", async () => {
+    await fc.assert(
       fc.property(terms(), (term) => {
         const bytes = encode(term);
         expect(equals(decode(adapter.encode(adapter.decode(bytes))), term)).toBe(true);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { chromium } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import * as etf from "../src/index.ts";
@@ -80,7 +80,12 @@ it("in Chromium, gives the same results as in Node.js, as plain Uint8Arrays", as
       }
     });
   const texts = ["\ufeffa", "grüße 😀", "é".repeat(200)].flatMap((text) => [text, etf.atom(text)]);
-  const inputs = [...fc.sample(terms(), { seed: 49, numRuns: 500 }), ...corners, ...texts, 2n ** 3000n]
+  const inputs = [
+    ...(await fc.sample(terms(), { seed: 49, numRuns: 500 })),
+    ...corners,
+    ...texts,
+    2n ** 3000n,
+  ]
     .flatMap((term) => [etf.encode(term), etf.encode(term, { otpRelease: 25 })])
     .map((bytes) => bytes.toString("hex"));
   // A Latin-1 atom that Windows-1252 reads differently, an atom that is not UTF-8, and a truncated tuple.

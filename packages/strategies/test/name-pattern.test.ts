@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { matchesAny, type NamePattern, namePatterns } from "../src/node-names.ts";
 import { accepted } from "../src/schemas.ts";
@@ -23,9 +23,9 @@ describe("a pattern", () => {
     expect(matches(pattern, name)).toBe(expected);
   });
 
-  it("matches like an equivalent regular expression", () => {
+  it("matches like an equivalent regular expression", async () => {
     const letters = (all: string) => fc.string({ unit: fc.constantFrom(...all), maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(letters("ab*?"), letters("ab"), (pattern, name) => {
         fc.pre(pattern !== "");
         const expression = new RegExp(`^${pattern.replaceAll("*", ".*").replaceAll("?", ".")}$`);

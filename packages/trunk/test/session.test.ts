@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { encodeMessage } from "../src/codec.ts";
@@ -225,7 +225,7 @@ const DIRECTIONS: readonly (readonly [Side, Side])[] = [
 describe("whatever happens to the connections", () => {
   it("within the grace time every byte arrives once, in order", { tags: ["long"] }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
         const trial = new Trial(10_000_000);
         await trial.run(steps);
         for (const [from, to] of DIRECTIONS) {
@@ -242,7 +242,7 @@ describe("whatever happens to the connections", () => {
     tags: ["long"],
   }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
         const trial = new Trial(400);
         await trial.run(steps);
         for (const [from, to] of DIRECTIONS) {

@@ -1,5 +1,5 @@
 import { IDENTIFIER, RawIdentifier } from "@isthmus/etf/raw";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Seal, Speck } from "../../src/identity/seal.ts";
 
@@ -18,9 +18,9 @@ it("matches the test vector published by the cipher's authors", () => {
   expect([speck.high >>> 0, speck.low >>> 0]).toEqual([0x3b726574, 0x7475432d]);
 });
 
-it("decrypts to the original, for every kind of identifier and any numbers", () => {
+it("decrypts to the original, for every kind of identifier and any numbers", async () => {
   const seal = new Seal(KEY);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(0, 1, 2),
       u32,

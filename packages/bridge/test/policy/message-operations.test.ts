@@ -10,7 +10,7 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { AtomReferences, TermCopier } from "@isthmus/etf/raw";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { terms } from "../../../etf/test/support/arbitraries.ts";
 import { rexCall, spawnedCall } from "../../src/policy/call-shape.ts";
@@ -213,8 +213,8 @@ describe("the operation of a message", () => {
     expect(operation(tuple(atom("system"), from, atom("x")), true)).toBe("system");
   });
 
-  it("is found after any term", () => {
-    fc.assert(
+  it("is found after any term", async () => {
+    await fc.assert(
       fc.property(terms(), (before) => {
         expect(operation(tuple(atom("$gen_call"), before, mfa("call")))).toBe("spawn");
         expect(operation(tuple(before, mfa("call")))).toBe("spawn");

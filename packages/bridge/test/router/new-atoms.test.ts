@@ -1,7 +1,7 @@
 // The promise: a signal uses up no atoms unless they reach the node, and every atom that does is counted.
 import { raise } from "@isthmus/core";
 import { Atom, atom, parseTerm, type Term, tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { MAX_NAMES } from "../../src/router/limits/name-budget.ts";
 import { stateOf } from "../../src/router/state-of.ts";
@@ -75,7 +75,7 @@ it("the count is the number of atoms that have arrived, whatever else is refused
   const request = fc.tuple(fc.constantFrom(...Object.values(ways)), fc.nat(300), fc.nat(300));
   let round = 0;
 
-  const property = fc.asyncProperty(fc.array(request, { minLength: 1, maxLength: 5 }), async (requests) => {
+  const property = fc.property(fc.array(request, { minLength: 1, maxLength: 5 }), async (requests) => {
     const names = atoms(`round_${round++}`, 600);
     await Promise.all(requests.map(([send, first, count]) => send(names.slice(first, first + count))));
     expect(used()).toBe(arrived.size);

@@ -2,7 +2,7 @@
 // changed. The generated terms are made of the words and shapes that the boundary looks for.
 import { startPhoenixPubSub } from "@isthmus/core";
 import { Atom, atom, ExportFun, inspectTerm, type Term, TermMap, Tuple, tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { phoenixPubSub } from "../../src/index.ts";
 import { BRIDGE, down, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
@@ -72,7 +72,7 @@ async function check(
   isCrash: (term: Term) => boolean = () => false,
 ): Promise<void> {
   let unchanged = 0;
-  const property = fc.asyncProperty(generated, async (term) => {
+  const property = fc.property(generated, async (term) => {
     const risky = within(term).filter(mayNameCode);
     const arrived = await cross(term);
     if (arrived === undefined) expect(risky, shown(term)).not.toEqual([]);

@@ -1,5 +1,5 @@
 // Generates Elixir types, each with a value of it.
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export interface Sample {
   readonly type: string;
@@ -90,13 +90,13 @@ const { type: types } = fc.letrec<{ type: Values }>((tie) => {
 });
 
 /** Every leaf, the keys that look alike in JavaScript, and `count` random types. */
-export function samples(seed: number, count: number): Sample[] {
+export async function samples(seed: number, count: number): Promise<Sample[]> {
   const all: Values[] = [
     ...Object.entries(LEAVES).map(([type, values]) => ({ type, values })),
     { type: "%{optional(atom() | String.t()) => 1}", values: ['%{:a => 1, "a" => 1}'] },
     { type: "{by(String.t()), by(Date.t())}", values: ['{%{"a" => 1}, %{~D[2027-01-31] => 1}}'] },
     { type: "MapSet.t(atom() | String.t())", values: ['MapSet.new([:a, "a"])'] },
-    ...fc.sample(types, { seed, numRuns: count }),
+    ...(await fc.sample(types, { seed, numRuns: count })),
   ];
   return all.map(({ type, values }) => ({
     type: `[{${type}}]`,

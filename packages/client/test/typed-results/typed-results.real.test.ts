@@ -14,7 +14,7 @@ import { DECLARATIONS, samples } from "./specs.ts";
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const folder = join(root, `.test-cache/typed-results-${process.pid}`);
 const ebin = join(folder, "lib/shop/ebin");
-const SAMPLES = samples(Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1), 150);
+const SAMPLES = await samples(Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1), 150);
 let nodes: ElixirNodes;
 
 function write(name: string, text: string): string {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { FLAG } from "@isthmus/dist-handshake";
 import { atom, decode, Pid, Reference, type Term, TermReader, TermWriter, Tuple, tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TermBody } from "../../src/channel/body.ts";
 import { FrameReader } from "../../src/channel/frame-reader.ts";
@@ -304,7 +304,7 @@ describe("large messages", () => {
       expect(numbers()).toEqual(expected);
     });
 
-    it("keep the guaranteed order, for any sequence of signals", { tags: ["long"] }, () => {
+    it("keep the guaranteed order, for any sequence of signals", { tags: ["long"] }, async () => {
       const kinds = ["process", "process", "process", "node", "end", "any end"] as const;
       const send = fc.record({
         kind: fc.constantFrom(...kinds),
@@ -313,7 +313,7 @@ describe("large messages", () => {
         size: fc.constantFrom(0, 0, 100, 70_000, 200_000),
         fragments: fc.integer({ min: 0, max: 2 }),
       });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(send, { maxLength: 30 }), (sends) => {
           const { signals, frames, numbers } = channel();
           const got: Term[] = [];
@@ -423,14 +423,14 @@ describe("large messages", () => {
     expect(sent()).toEqual([{ from: 1, message: brief(long("1")) }]);
   });
 
-  it("keep the order of each sender and every byte, for any sequence of signals", () => {
+  it("keep the order of each sender and every byte, for any sequence of signals", async () => {
     const send = fc.record({
       from: fc.integer({ min: 1, max: 4 }),
       size: fc.constantFrom(0, 1, 1000, 65_000, 65_536, 65_537, 140_000, 200_000),
       fresh: fc.integer({ min: 0, max: 3000 }),
       fragments: fc.integer({ min: 0, max: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(send, { maxLength: 40 }), fc.constantFrom(FLAGS, PLAIN), (sends, flags) => {
         // Binaries of 1000 bytes or more are sent without being copied.
         const { signals, frames, sent } = channel(flags, sends.length % 2 === 0 ? 1000 : undefined);

@@ -1,5 +1,5 @@
 import { atom, equals, Pid, type Term, tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { groupKey, groupOf } from "../../src/pg/group-key.ts";
 import { finish, Groups, MemberSource, type PgEvent, SourceLimits } from "../../src/pg/groups.ts";
@@ -17,8 +17,8 @@ const step = fc.record({
   more: some,
 });
 
-it("members, events and counts agree with a plain list of memberships, for any operations", () => {
-  fc.assert(
+it("members, events and counts agree with a plain list of memberships, for any operations", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.constantFrom(5, 1000), (steps, maxMembers) => {
       const told: PgEvent[] = [];
       const groups = new Groups((event) => void told.push(event));

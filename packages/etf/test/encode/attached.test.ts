@@ -1,5 +1,5 @@
 import { atom, BitString, encode, Fun, Pid, type Term, TermWriter, tuple } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
 /** In these tests, byte ranges of this size or more are attached instead of copied. */
@@ -69,8 +69,8 @@ describe("attached bytes", () => {
     expect(writer.length).toBe(50 * 10_005);
   });
 
-  it("of terms are the same bytes as copied ones", () => {
-    fc.assert(
+  it("of terms are the same bytes as copied ones", async () => {
+    await fc.assert(
       fc.property(withBinaries, (term) => {
         const writer = new TermWriter({ attachBytes: ATTACH_BYTES, slabBytes: 64 });
         writer.u8(131);
@@ -171,8 +171,8 @@ describe("for any operations", () => {
     return { bytes: Buffer.concat(out).toString("hex"), lengths };
   }
 
-  it("the bytes equal those of a writer that copies", () => {
-    fc.assert(
+  it("the bytes equal those of a writer that copies", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.constantFrom(32, 4096), (steps, slabBytes) => {
         const expected = run(new TermWriter({ slabBytes }), steps);
         expect(run(new TermWriter({ slabBytes, attachBytes: ATTACH_BYTES }), steps)).toEqual(expected);

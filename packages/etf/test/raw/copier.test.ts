@@ -15,7 +15,7 @@ import {
   tuple,
 } from "@isthmus/etf";
 import { FOUND, IDENTIFIER, type IdentifierTranslator, TermCopier, type TermTarget } from "@isthmus/etf/raw";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { corners, terms } from "../support/arbitraries.ts";
 import { codeOf, hex } from "../support/code.ts";
@@ -137,9 +137,9 @@ describe("every input format is copied in the format of a BEAM", () => {
     expect(copy(hex(to)).toString("hex")).toBe(hex(to).toString("hex"));
   });
 
-  it("the encoder's output is copied unchanged", { tags: ["long"] }, () => {
+  it("the encoder's output is copied unchanged", { tags: ["long"] }, async () => {
     for (const term of corners) expect(copy(encode(term).subarray(1))).toEqual(encode(term).subarray(1));
-    fc.assert(
+    await fc.assert(
       fc.property(terms({ identifiers: false, negativeZero: false }), (term) => {
         const bytes = encode(term).subarray(1);
         expect(copy(bytes)).toEqual(bytes);
@@ -147,8 +147,8 @@ describe("every input format is copied in the format of a BEAM", () => {
     );
   });
 
-  it("terms with identifiers stay the same terms", () => {
-    fc.assert(
+  it("terms with identifiers stay the same terms", async () => {
+    await fc.assert(
       fc.property(terms({ negativeZero: false }), (term) => {
         const copied = copy(encode(term).subarray(1));
         const back = decode(Buffer.concat([hex("83"), copied]));

@@ -1,7 +1,7 @@
 import { atom, encode, Pid, type Term, TermMap, TermWriter, tuple } from "@isthmus/etf";
 import { type IdentifierTranslator, TermCopier, type TermTarget } from "@isthmus/etf/raw";
 import { isIsthmusError } from "@isthmus/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { generator, input } from "../fuzz.ts";
 import { atomRefs } from "../support/agreement.ts";
@@ -53,12 +53,12 @@ function map(keys: readonly Term[]): Buffer {
 }
 
 describe("a copy in steps equals a copy at once", () => {
-  it("for any term", () => {
+  it("for any term", async () => {
     const copier = new TermCopier(translator);
-    fc.assert(
+    await fc.assert(
       fc.property(
         terms({ negativeZero: false }),
-        fc.infiniteStream(fc.integer({ min: 1, max: 40 })),
+        fc.iterator(fc.integer({ min: 1, max: 40 })),
         (term, sizes) => {
           const bytes = encode(term).subarray(1);
           expect(sliced(bytes, () => sizes.next().value as number, copier)).toBe(whole(bytes));
@@ -164,9 +164,9 @@ describe("a copy in steps equals a copy at once", () => {
 });
 
 describe("a copier that stopped within a term", () => {
-  it("does not affect other copiers", () => {
+  it("does not affect other copiers", async () => {
     const random = generator(12);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(terms({ negativeZero: false }), { minLength: 2, maxLength: 5 }), (all) => {
         const copies = all.map((term) => {
           const bytes = encode(term).subarray(1);

@@ -14,7 +14,7 @@ import {
   Tuple,
   tuple,
 } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Valid atom text from all Unicode planes, sometimes with the full 255 characters. */
 const atomText = fc.oneof(

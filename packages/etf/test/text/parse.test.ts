@@ -11,7 +11,7 @@ import {
   TermMap,
   tuple,
 } from "@isthmus/etf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { corners, terms } from "../support/arbitraries.ts";
 import { codeOf } from "../support/code.ts";
@@ -180,8 +180,8 @@ describe("text that is not a literal", () => {
 });
 
 describe("after printing and parsing", () => {
-  it.each(["erlang", "elixir"] as const)("every term is the same in %s", (syntax) => {
-    fc.assert(
+  it.each(["erlang", "elixir"] as const)("every term is the same in %s", async (syntax) => {
+    await fc.assert(
       fc.property(terms({ identifiers: false }), (term) => {
         const source = inspectTerm(term, { syntax });
         expect(equals(parseTerm(source, { syntax }), term), source).toBe(true);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { isExportedToClients } from "../../../bridge/src/advice/exported-functions.ts";
@@ -180,7 +180,7 @@ describe("a list and its single routes", () => {
   it("allow the same calls", { tags: ["long"] }, async () => {
     const accepted = new Set();
     const anyRoutes = fc.array(anyRoute, { minLength: 1, maxLength: 3 });
-    const property = fc.asyncProperty(anyRoutes, anySetting, async (routes, setting) => {
+    const property = fc.property(anyRoutes, anySetting, async (routes, setting) => {
       const singles = routes.flatMap((one) => one.function.map((name) => ({ ...one, function: name })));
       const ofLists = await decisions(fileOf(routes, setting));
       expect(ofLists).toEqual(await decisions(fileOf(singles, setting)));

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@isthmus/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { kubernetesLease } from "../../src/lease/kubernetes.ts";
@@ -324,7 +324,7 @@ describe("a lease in Kubernetes", () => {
       }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
         const contest = new Contest(3);
         const check = (): void => expect(contest.held.filter(Boolean).length).toBeLessThan(2);
         for (const one of contest.all) one.want();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { consulLease } from "../../src/lease/consul.ts";
@@ -211,7 +211,7 @@ describe("a lease", () => {
       fc.record({ do: fc.constant("pass"), who: fc.integer({ min: 1, max: 60 }) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
         const clock = new FakeClock();
         const service = new Service(clock);
         const all = [0, 1, 2].map(() => new Contender(service));

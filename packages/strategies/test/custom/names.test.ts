@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkNames, MAX_NAMES, parseNames, textsAt } from "../../src/custom/names.ts";
 
@@ -88,8 +88,8 @@ describe("names in text", () => {
     expect(checkNames(["a@h"], "The function")).toEqual(["a@h"]);
   });
 
-  it("in any text are valid, or an error with a code", () => {
-    fc.assert(
+  it("in any text are valid, or an error with a code", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         try {
           for (const name of parse(text)) expect(name).toContain("@");

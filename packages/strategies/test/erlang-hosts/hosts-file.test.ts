@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MAX_HOSTS, parseHostsFile } from "../../src/erlang-hosts/hosts-file.ts";
 
@@ -66,9 +66,9 @@ describe("a .hosts.erlang", () => {
     expect(() => parse(hosts(MAX_HOSTS + 1))).toThrow(/more than 1024 hosts/);
   });
 
-  it("with any text results in hosts or an error with a code", () => {
+  it("with any text results in hosts or an error with a code", async () => {
     const text = fc.string({ unit: fc.constantFrom(..."ab1.'\"\\%\n {x}^7@ż"), maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (written) => {
         try {
           for (const host of parse(written)) expect(host).not.toBe("");
