@@ -8,7 +8,7 @@ import { Application, printed, SHOP } from "./application.ts";
 
 let application: Application;
 beforeAll(async () => {
-  application = await Application.start(["pm2@7.0.4"]);
+  application = await Application.start(["pm2@7.1.5"]);
 });
 afterAll(() => application?.stop());
 

@@ -101,9 +101,9 @@ describe("subjects of a trunk over NATS", () => {
     });
     const refused: string[] = [];
     for (const subject of ["isthmus.trunk.north.south.data.shop.stock", "isthmus.trunk.>"])
-      client.subscribe(subject, { callback: (error) => void refused.push(String(error?.code)) });
+      client.subscribe(subject, { callback: (error) => void refused.push(String(error?.name)) });
     await client.flush();
-    expect(refused).toEqual(["PERMISSIONS_VIOLATION", "PERMISSIONS_VIOLATION"]);
+    expect(refused).toEqual(["PermissionViolationError", "PermissionViolationError"]);
 
     const [billing, stock] = (await twoSites(nats, BILLING, STOCK)) as [Ends, Ends];
     await Promise.all([up(billing), up(stock)]);
