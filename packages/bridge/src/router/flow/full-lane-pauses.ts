@@ -11,6 +11,9 @@ import { stateOf } from "../state-of.ts";
 import type { Hop } from "./egress.ts";
 import { TICK_MS } from "./pace.ts";
 
+/** Without a monitor, we cannot see how long a caller waits. This is the default of `gen_server:call/2`. */
+const USUAL_TIMEOUT_MS = 5000;
+
 /**
  * Whether a signal may pause its node for a slow receiver. A server must not wait for a slow caller, a
  * broadcaster for one slow site, or anybody for a cluster that could be slow on purpose. A trunk carries the
@@ -27,7 +30,8 @@ export function mayPauseWhenFull({ direction, broadcast, isGroupMessage, envelop
 export function isPauseHarmless(context: RouterContext, { direction, source, target }: Hop): boolean {
   if (target.closeReason !== undefined || !stateOf(target).scheduler.isReading) return false;
   if (direction.queues.find(source.peer, target.peer)?.isStalled === true) return false;
-  if (stateOf(source).servedCalls > 0) return false;
+  const { servedCalls, unwatchedCallAt } = stateOf(source);
+  if (servedCalls > 0 || context.clock.now() - unwatchedCallAt < USUAL_TIMEOUT_MS) return false;
 
   // A call can wait in a queue while the bridge asks the node about its receiver.
   return !Object.keys(context.policy.plan.options.clusters).some((id) =>
