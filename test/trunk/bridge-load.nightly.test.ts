@@ -78,7 +78,13 @@ describe("much on a trunk", () => {
           shop_of_stock: { site: "north", joins: "stock", as: "shop" },
         },
         routes: [
-          { from: "shop_of_billing", to: "billing", name: "sink", nodes: [billing.beam.node] },
+          {
+            from: "shop_of_billing",
+            to: "billing",
+            name: "sink",
+            nodes: [billing.beam.node],
+            operations: ["info"],
+          },
           { from: "shop_of_stock", to: "stock", name: "orders", nodes: [stock.beam.node] },
         ],
         trunk: { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: { secret: SECRET } } },
