@@ -2,7 +2,6 @@
 // worker and loads them again for every mutant, which takes seconds, while the tests themselves take
 // milliseconds. This one bundles the tests once, and runs them in its own process with vitest's `startTests`.
 import { cpSync, existsSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
@@ -26,7 +25,12 @@ const CONFIG = {
 const stryker = {};
 globalThis.__stryker__ = stryker;
 // Vitest's `expect` and `vi` take their options from the state of a worker.
-globalThis.__vitest_worker__ = { config: CONFIG, environment: { name: "node" }, providedContext: {} };
+globalThis.__vitest_worker__ = {
+  config: CONFIG,
+  ctx: {},
+  environment: { name: "node" },
+  providedContext: {},
+};
 
 class WarmRunner {
   static inject = ["options"];
@@ -104,8 +108,7 @@ class WarmRunner {
    * @param {Set<string> | undefined} wanted the ids of the tests, or undefined for all
    */
   async #run(wanted) {
-    const vitest = createRequire(import.meta.url).resolve("vitest/package.json");
-    const { startTests } = await import(pathToFileURL(createRequire(vitest).resolve("@vitest/runner")).href);
+    const { startTests } = await import("vitest/internal/browser");
     const results = [];
     const record = (id, name, error, timeSpentMs = 0) =>
       results.push({
