@@ -120,5 +120,5 @@ it("loads the client of NATS for a trunk", async () => {
   const bridge = await OwnedProcess.start("isthmus", binary, ["run", file], env);
   onTestFinished(async () => void (await bridge.stop()));
   await expect.poll(() => bridge.output).toContain("trunk listens over NATS");
-  expect(bridge.output).toContain("nats from its source");
+  expect(bridge.output).toContain("@nats-io/transport-node from its source");
 });

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { isNightly } from "../support/nightly.ts";
+import { OPEN_PIDS_YAML } from "../support/open-pids.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 import { until } from "../support/two-clusters.ts";
 
@@ -93,6 +94,7 @@ it("runs from an image without Node.js: it links two clusters, reloads, and a ne
   billing: { node: to_shop@127.0.0.1, cookie: "\${BILLING_COOKIE}", discovery: { hosts: [billing1@127.0.0.1] } }
 routes:
 ${routes}
+policy: [${OPEN_PIDS_YAML}]
 admin: { listen: { port: ${port} } }
 state_file: /state/state.json
 `,
