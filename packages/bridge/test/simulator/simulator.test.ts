@@ -41,3 +41,8 @@ it("a burst of function casts waits", { tags: ["long"], timeout: 7_200_000 }, as
   const count = Math.max(10, Math.floor(histories / 100));
   expectPassed(await simulate(firstSeed, firstSeed - 1 + count, "--casts"), count);
 });
+
+// In this history, a call reaches a bridge in its first second, while its partner at the other site drains.
+it("a starting bridge does not hold a call that only one site can take", { tags: ["long"] }, async () => {
+  expectPassed(await simulate(416_520_072, 416_520_072, "--pool"), 1);
+});

@@ -23,7 +23,7 @@ export function startWait(targets: readonly Target[], mfa?: string): Promise<voi
 }
 
 function isTooEarly(targets: readonly Target[], mfa?: string): boolean {
-  if (targets.length === 1 && !targets[0]!.chooses) return false;
+  if (!hasChoice(targets)) return false;
 
   const starts = targets.map((target) => ({
     priority: target.parts.planned.priority,
@@ -33,6 +33,14 @@ function isTooEarly(targets: readonly Target[], mfa?: string): boolean {
     ...starts.filter(({ start }) => start === "serving").map(({ priority }) => priority),
   );
   return starts.some(({ start, priority }) => start === "awaited" && priority <= served);
+}
+
+/** Another site chooses among its nodes, and a signal that waits here could miss that site's drain. */
+function hasChoice(targets: readonly Target[]): boolean {
+  const [first] = targets;
+  if (first === undefined) return false;
+  if (!first.cluster.isRemote) return targets.length > 1 || first.chooses;
+  return targets.some(({ cluster, name }) => cluster !== first.cluster || name !== first.name);
 }
 
 /** The nodes of a target in their order of preference, including those that are being dialed. */
