@@ -1,8 +1,9 @@
 // Builds the programs of docs/guides/streams.md from the page's own code, and starts their nodes.
+
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { ServerResponse } from "node:http";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { epmdResolver } from "@isthmus/epmd-client";
 import { parse } from "yaml";
@@ -13,7 +14,7 @@ import { BridgeCommands, command } from "../support/bridge-command.ts";
 import { startElixirBeam } from "../support/elixir-beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { root } from "../support/pages.ts";
-import { requireOtp } from "../support/peers.ts";
+import { pathWith, requireOtp } from "../support/peers.ts";
 
 export const PAGE = readFileSync(join(root, "docs/guides/streams.md"), "utf8");
 const BLOCKS = Array.from(PAGE.matchAll(/^```\w+\n(.*?)^```/gms), ([, code]) => code!);
@@ -155,7 +156,7 @@ export class StreamsGuide {
   }
 
   async #run(program: string, args: readonly string[]): Promise<string> {
-    const env = { ...process.env, PATH: `${dirname(requireOtp().erl)}:${process.env["PATH"]}` };
+    const env = { ...process.env, PATH: pathWith(requireOtp()) };
     // The compilers print their errors to stdout.
     const { stdout } = await promisify(execFile)(program, [...args], { cwd: this.#folder, env }).catch(
       (error) => Promise.reject(new Error(`${error.message}${error.stdout}`)),

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { onTestFinished } from "vitest";
 import { OwnedProcess } from "../support/owned-process.ts";
 import type { Otp } from "../support/peers.ts";
+import { pathWith } from "../support/peers.ts";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -20,7 +21,7 @@ export async function shell(otp: Otp, home: string, script: string, variables = 
   const run = await OwnedProcess.start("shell", "bash", ["-ec", `cd '${home}'\n${script}`], {
     HOME: home,
     LC_ALL: "C.UTF-8",
-    PATH: `${dirname(otp.erl)}:${process.env["PATH"]}`,
+    PATH: pathWith(otp),
     ERL_FLAGS: "+sbwt none +sbwtdcpu none +sbwtdio none",
     ...variables,
   });

@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import { describe, expect, inject, type TestContext, test } from "vitest";
 import { isNightly } from "./nightly.ts";
 import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
@@ -120,4 +121,10 @@ function defaultReleases(): readonly OtpRelease[] {
 
 function peerOf(otp: OtpRelease): OtpPeer {
   return inject("otpPeers").find((peer) => peer.otp === otp)!;
+}
+
+/** A PATH with this release. A folder that is in it already stays in place, or it could hide our Node.js. */
+export function pathWith({ erl }: { readonly erl: string }): string {
+  const folders = (process.env["PATH"] ?? "").split(":");
+  return (folders.includes(dirname(erl)) ? folders : [dirname(erl), ...folders]).join(":");
 }
