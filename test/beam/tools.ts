@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { onTestFinished } from "vitest";
 import { OwnedProcess } from "../support/owned-process.ts";
-import type { Otp } from "../support/peers.ts";
-import { pathWith } from "../support/peers.ts";
+import { type Otp, pathWith } from "../support/peers.ts";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 

@@ -39,7 +39,7 @@ export class Wine {
   #commands = 0;
 
   async install(): Promise<void> {
-    // Node.js cannot reserve its memory under Wine 8, so that package only brings the libraries for Wine 10.
+    // Node.js does not start under Wine 8. We install that only for its dependencies, and unpack Wine 10.
     await installDebianPackages(["libwine", "patchelf"]);
     const script = `bash '${root}/scripts/deb-tree.sh' trixie tree wine wine64 libwine libz-mingw-w64 libc6
       libraries=$PWD/tree/usr/lib/x86_64-linux-gnu

@@ -123,7 +123,10 @@ function peerOf(otp: OtpRelease): OtpPeer {
   return inject("otpPeers").find((peer) => peer.otp === otp)!;
 }
 
-/** A PATH with this release. A folder that is in it already stays in place, or it could hide our Node.js. */
+/**
+ * Returns a PATH that has this OTP release. A folder that is already listed does not move to the front,
+ * because `/usr/bin` may also hold an older Node.js.
+ */
 export function pathWith({ erl }: { readonly erl: string }): string {
   const folders = (process.env["PATH"] ?? "").split(":");
   return (folders.includes(dirname(erl)) ? folders : [dirname(erl), ...folders]).join(":");

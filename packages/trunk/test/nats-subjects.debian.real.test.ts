@@ -205,8 +205,7 @@ describe("subjects of a trunk over NATS", () => {
   it("one link works while the status of another says what is denied", async () => {
     const stock = (from: string, to: string) => [`isthmus.trunk.${from}.${to}.*.shop.stock`];
     const nats = await server({ ...BOTH, north: rights("north", { publish: stock("north", "south") }) });
-    const as = (user: string) => nats.as(user);
-    const [allowed, denied] = (await twoSites({ as }, BILLING, STOCK)) as [Ends, Ends];
+    const [allowed, denied] = (await twoSites(nats, BILLING, STOCK)) as [Ends, Ends];
     await up(allowed);
     await exchange(allowed);
     const reason = () => denied.north.link.status().lastReason?.message;

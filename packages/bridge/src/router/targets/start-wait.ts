@@ -35,7 +35,10 @@ function isTooEarly(targets: readonly Target[], mfa?: string): boolean {
   return starts.some(({ start, priority }) => start === "awaited" && priority <= served);
 }
 
-/** Another site chooses among its nodes, and a signal that waits here could miss that site's drain. */
+/**
+ * Whether waiting could change where a signal goes. It cannot if all targets are one name at another site.
+ * That site's bridge chooses the node, and might stop while the signal waits here.
+ */
 function hasChoice(targets: readonly Target[]): boolean {
   const [first] = targets;
   if (first === undefined) return false;
