@@ -1,6 +1,6 @@
 // Tells the exit reason of a crash, which shows the state of whatever has failed, from a deliberate one.
 
-import { type Atom, atom, type TermWriter } from "@isthmus/etf";
+import { atom, type TermWriter } from "@isthmus/etf";
 import { shippedWith } from "../plan/standard-modules.ts";
 import type { Untrusted } from "../plan/untrusted-clusters.ts";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
@@ -11,20 +11,27 @@ import { CanonicalTerm, TAG } from "./canonical-term.ts";
  */
 export const MAX_REASON_TERMS = 100_000;
 
-/** The tags without `bad_` with which OTP 25 to 29 and Elixir report a value that they could not use. */
+/**
+ * The tags with which OTP 25 to 29 and Elixir report a value that they could not use. Of those that start
+ * with `bad_`, only the behaviours' are listed. They come without a stack trace, and often hold the state.
+ */
 const ERROR_TAGS: ReadonlySet<string> = new Set(
   [
     "badarg badarg_exit badarith badarity badbool badbytes badcall badcast badchar badexpr badfield badfile",
     "badfun badkey badly_formatted_application badmap badmatch badop badopen badopt badoption badopts",
     "badpattern badpid badport badrecord badrpc badsig badsnmp badstartspec badstruct badtime badtimeout",
     "badtrunc badtype badValue badvers",
+    "bad_call bad_cast bad_event bad_return bad_return_value bad_start_spec bad_return_from_init",
+    "bad_return_from_callback_mode bad_return_from_state_function bad_action_from_state_function",
+    "bad_reply_action_from_state_function bad_state_enter_action_from_state_function",
+    "bad_state_enter_return_from_state_function",
   ].flatMap((line) => line.split(" ")),
 );
 /** These tags wrap the failure of another process, or the value that no clause has matched. */
 const WRAPPING_TAGS: ReadonlySet<string> = new Set(
   "EXIT failed_to_start_child case_clause try_clause with_clause else_clause nocatch".split(" "),
 );
-const [SHUTDOWN, EXCEPTION] = [atom("shutdown"), atom("__exception__")];
+const [SHUTDOWN, EXCEPTION, CALL] = [atom("shutdown"), atom("__exception__"), atom("call")];
 
 /** Who has sent a reason, and who gets it. */
 export interface Ends {
@@ -36,7 +43,7 @@ export interface Ends {
 // One reader is enough, because reasons are judged one at a time.
 const term = new CanonicalTerm();
 
-/** Whether the reason at `mark` has a stack trace or a call in it, or is one of OTP's `bad...` errors. */
+/** Whether the reason at `mark` has a stack trace, a call or one of OTP's `bad...` errors in it. */
 export function isCrash(out: TermWriter, mark: number, countsExceptions: boolean, ends: Ends): boolean {
   const { untrusted, hasUntrustedEnd } = ends;
   const tag = term.start(out).goTo(mark).firstAtom?.text ?? "";
@@ -53,22 +60,22 @@ export function isCrash(out: TermWriter, mark: number, countsExceptions: boolean
     // Its location could forge a line of the log. From other clusters, such a tuple is an ordinary record.
     if (untrusted !== undefined && term.isForgedCallSite) return true;
 
+    // A supervisor or a linked process passes another's error on inside its own reason.
+    const inner = term.firstAtom?.text ?? "";
+    if (ERROR_TAGS.has(inner)) return true;
+
     if (term.isCallSite) {
       if (!mayHaveRecords || !isRecord()) return true;
       hasRecord = true;
     }
-    hasFailure ||= mayHaveRecords && isFailureTag(term.firstAtom);
+    hasFailure ||= isErrorTag(inner) || WRAPPING_TAGS.has(inner);
   }
-  // In `{shutdown, {bad_return, {Module, init, Value}}}`, what looks like a record is part of a failure.
+  // In `{shutdown, {failed_to_start_child, Id, [Value]}}`, what looks like a record is part of a failure.
   return hasRecord && hasFailure;
 }
 
 function isErrorTag(tag: string): boolean {
   return tag.startsWith("bad_") || ERROR_TAGS.has(tag);
-}
-
-function isFailureTag(tag: Atom | undefined): boolean {
-  return tag !== undefined && (isErrorTag(tag.text) || WRAPPING_TAGS.has(tag.text));
 }
 
 /**
@@ -85,15 +92,23 @@ function isRecord(): boolean {
 }
 
 /**
- * Whether the list in the next term starts with a pid or an Elixir name. Libraries report a failed call as
- * OTP does, and `{DBConnection.Holder, :checkout, [pool, options]}` has a query's parameters. The position
- * does not change.
+ * Whether the list in the next term starts with a server. Libraries report a failed call as OTP does, and
+ * `{DBConnection.Holder, :checkout, [pool, options]}` has a query's parameters. A plain atom or a tuple can
+ * name a server too, but is more often data, so it counts only if the rest looks like a function. The
+ * position does not change.
  */
 function callsServer(): boolean {
   const { mark } = term;
   term.tuple();
-  const hasArguments = term.skip(2).tag === TAG.LIST && term.head() > 1;
-  const isServer = hasArguments && (term.tag === TAG.PID || term.atom?.text.startsWith("Elixir.") === true);
+  const isModule = isElixirName();
+  const isFunction = term.skip().atom === CALL || isModule;
+  const hasArguments = term.skip().tag === TAG.LIST && term.head() > 1;
+  const mayBeName = term.atom !== undefined || term.tag === TAG.TUPLE;
+  const isServer = term.tag === TAG.PID || isElixirName() || (isFunction && mayBeName);
   term.goTo(mark);
-  return isServer;
+  return hasArguments && isServer;
+}
+
+function isElixirName(): boolean {
+  return term.atom?.text.startsWith("Elixir.") === true;
 }

@@ -60,6 +60,7 @@ describe("the reason of a crash", () => {
       tuple(),
       pid,
       tuple(atom("shutdown"), tuple(atom("moved"), pid)),
+      termOf("{shutdown, {bad_request, 7}}"),
       tuple(atom("orders"), [1, 2, 3]),
       tuple(atom("orders"), new ImproperList([1], 2)),
       tuple(atom("orders"), tuple(1, 2, 3)),
@@ -74,6 +75,7 @@ describe("the reason of a crash", () => {
     ["{shutdown, {error, validation, [{name, blank}]}}", "shutdown"],
     ["{shutdown, [#{last => {'Elixir.Shop.Game', move, \"e4\"}}]}", "shutdown"],
     ["{shutdown, {score, alice, 3, 5}}", "shutdown"],
+    ["{shutdown, {won, alice, [bob]}}", "shutdown"],
     ["{badge_expired, 7}", "badge_expired"],
   ])("is not seen in %s, unless a cluster is untrusted", (text, kind) => {
     expect(cleaned(termOf(text))).toEqual(written(termOf(text)));
@@ -98,6 +100,11 @@ describe("the reason of a crash", () => {
     "{shutdown, {won, alice, [{gen_server, call, [secret]}]}}",
     "{shutdown, {won, alice, [3]}, secret}",
     "{timeout, {vault, open, [secret]}}",
+    "{shutdown, {gen_server2, call, [vault, {open, secret}, infinity]}}",
+    "{shutdown, {failed_to_start_child, vault, {bad_return_value, secret}}}",
+    "{shutdown, {bad_call, secret}}",
+    "{shutdown, {badmatch, secret}}",
+    "{error, [{bad_return_from_init, secret}]}",
     ..."bad_card bad_info badmatch badarg badrecord badstruct badbool badcall badrpc"
       .split(" ")
       .map((tag) => `{${tag}, secret}`),
@@ -106,7 +113,10 @@ describe("the reason of a crash", () => {
     expect(cleaned(termOf(text))).toEqual(written(tuple(kind!, [])));
   });
 
-  it.each([pid, atom("Elixir.Billing.Repo")])("is seen in a library's failed call to %s", (pool) => {
+  it.each([
+    pid,
+    ...["'Elixir.Billing.Repo'", "tenants", "{via, 'Elixir.Registry', tenant}", "{pool, 'a1@h'}"].map(termOf),
+  ])("is seen in a library's failed call to %s", (pool) => {
     const options = [tuple(atom("cast_params"), [Buffer.from("secret")])];
     const checkout = tuple(atom("Elixir.DBConnection.Holder"), atom("checkout"), [pool, options]);
     expect(cleaned(tuple(atom("shutdown"), checkout))).toEqual(written(tuple(atom("shutdown"), [])));
