@@ -39,7 +39,8 @@ jobs:
         LANG: C.UTF-8
     timeout-minutes: 120
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git xz-utils
+      # Node.js does not start without libatomic.
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libatomic1 xz-utils
       - uses: actions/checkout@v7
         with:
           # Some tests read earlier releases from the history.
