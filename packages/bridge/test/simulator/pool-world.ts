@@ -15,7 +15,6 @@ import { GROUP, Worker } from "./workload.ts";
 import { World } from "./world.ts";
 
 const ORDERS = atom("orders");
-const STEADY_WAITING_BYTES = 20_000;
 /** A bridge whose connections were cut several times stays off the list for up to 30 s. */
 const READY_MS = 50_000;
 /** The manual says that a hold ends when the other bridge has not done better for ten minutes. */
@@ -26,6 +25,8 @@ const HELD_FOR_MOVED_SERVER = /only at priority|cannot serve \S+ to \S+ on \S+, 
 export class PoolWorld extends World {
   /** The periods in which calls may fail and broadcasts may be lost. */
   protected readonly excused: [from: number, to: number][] = [];
+  /** The least `maxWaitingBytes` under the steady traffic. */
+  protected readonly steadyWaitingBytes: number = 20_000;
   /**
    * For each piece of the steady traffic, when it was sent and a function that says what went wrong with it.
    */
@@ -51,8 +52,8 @@ export class PoolWorld extends World {
     // A bridge takes up to a second to notice that a living process has lost its name.
     if (this.history.faults.some(({ kind }) => kind === "unregister")) await runFor(1500);
     // The smallest budget holds only four signals, so it would refuse calls while no bridge is disturbed.
-    if (this.topology.maxWaitingBytes < STEADY_WAITING_BYTES) {
-      this.topology.maxWaitingBytes = STEADY_WAITING_BYTES;
+    if (this.topology.maxWaitingBytes < this.steadyWaitingBytes) {
+      this.topology.maxWaitingBytes = this.steadyWaitingBytes;
       await complete(Promise.all(this.replicas.map((replica) => replica.reload())));
     }
     await this.untilReady();

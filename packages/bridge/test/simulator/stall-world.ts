@@ -4,7 +4,7 @@
 // - With a drain of ten seconds, a calling node's pause of up to four fails no call.
 // - A bridge that has begun to stop never evicts the last one that serves. Any other eviction still happens.
 // - A clean stop is never reported as a loss, and one slow node among several does not hide a crash.
-import { MAX_BACKLOG_BYTES } from "../../src/plan/options.ts";
+import { DEFAULT_BRIDGE_LIMITS, MAX_BACKLOG_BYTES } from "../../src/plan/options.ts";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import type { Beam } from "./beam.ts";
 import { network } from "./network.ts";
@@ -20,9 +20,11 @@ const READ_MS = 800;
 const LOSS_MS = 3000;
 
 export class StallWorld extends PoolWorld {
+  // A node that resumes sends the calls of several seconds at once. A real bridge has room for them, but
+  // the small budgets and lanes of some histories hold only a few.
+  protected override readonly steadyWaitingBytes = DEFAULT_BRIDGE_LIMITS.maxWaitingBytes;
+
   protected override async disturb(): Promise<void> {
-    // A node that resumes sends the calls of several seconds at once. A real bridge has room for them, but
-    // the small lanes of some histories hold only a few.
     THRESHOLDS.laneBytes = MAX_BACKLOG_BYTES;
     await runFor(READ_MS);
     const event = random.pick(["caller", "caller", "bridge", "bridge", "crash"]);
