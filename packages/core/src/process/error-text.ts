@@ -58,9 +58,9 @@ export function describeSafely(term: Term, settings: ErrorSettings, stack?: Term
     const calls = callsIn(stack);
     const printer = new Printer(settings.showValuesInErrors === true);
     const text = exceptionText(term, printer) ?? errorText(term, calls, printer) ?? printer.source(term);
-    return (
-      (text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}...` : text) + printer.errors + placeOf(calls)
-    );
+    const shown = text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}...` : text;
+    // An exception's message may be a whole sentence, and our callers add their own period.
+    return (shown + printer.errors + placeOf(calls)).replace(/(?<!\.)\.$/, "");
   } catch {
     return "a term";
   }

@@ -17,3 +17,11 @@ it("blames a fun whose module is missing, and not the function that has called i
 
   expect(describeSafely(atom("undef"), {}, stack)).toContain('ShopWeb.Links."-fun-"/1 is undefined');
 });
+
+it.each([
+  ["The prompt is too long.", "The prompt is too long"],
+  ["Wait for it...", "Wait for it..."],
+])("leaves the final period of the message %j to its caller", (message, shown) => {
+  const exception = `#{'__struct__' => 'Elixir.Refused', '__exception__' => true, message => <<"${message}">>}`;
+  expect(describeSafely(parseTerm(exception), { showValuesInErrors: true })).toBe(`** (Refused) ${shown}`);
+});
