@@ -1,8 +1,8 @@
-// Bursts of function casts against `max_relations`. One node's share is 100 here.
+// Bursts of function casts against `max_relations`, of which one node's share is 100 here, and `max_running`.
 import type { HiddenNode } from "@isthmus/core";
 import { atom, type Term } from "@isthmus/etf";
 import { systemClock } from "@isthmus/wire/internal";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import { stateOf } from "../../src/router/state-of.ts";
 import { BRIDGE, down, ORDERS, ROUTE, startTwoClusters } from "./two-clusters.ts";
@@ -11,7 +11,7 @@ const { laneBytes } = THRESHOLDS;
 afterEach(() => void Object.assign(THRESHOLDS, { laneBytes }));
 
 /** `jobs:hold/1` runs until the test ends it, and `jobs:echo/1` returns at once. */
-async function start(nodes = ["billing1@billing"]) {
+async function start(nodes = ["billing1@billing"], options = {}) {
   const time = { skippedMs: 0 };
   const clock = { now: () => systemClock.now() + time.skippedMs, after: systemClock.after.bind(systemClock) };
   const functions = ["jobs:hold/1", "jobs:echo/1"].map((name) => ({
@@ -19,8 +19,10 @@ async function start(nodes = ["billing1@billing"]) {
     to: "billing",
     function: name,
     nodes,
+    operations: ["call", "cast"],
   }));
-  const two = await startTwoClusters({ routes: [ROUTE, ...functions], limits: { maxRelations: 400 }, clock });
+  const routes = [ROUTE, ...functions];
+  const two = await startTwoClusters({ routes, limits: { maxRelations: 400 }, clock, ...options });
 
   const [started, echoed, running]: [Term[], Term[], (() => void)[]] = [[], [], []];
   const jobs = { isHolding: true };
@@ -46,7 +48,22 @@ async function start(nodes = ["billing1@billing"]) {
   const { limits } = two.clusters.bridge.router("shop");
   const refused = (): number => limits.dropped.get("RELATION_LIMIT") ?? 0;
   await two.settled();
-  return Object.assign(two, { time, started, echoed, running, erpc, cast, finish, limits, refused });
+  return Object.assign(two, { routes, time, started, echoed, running, erpc, cast, finish, limits, refused });
+}
+
+/** Sends casts while their receiver is behind, and then lets it catch up. */
+async function castToSlowReceiver(two: Awaited<ReturnType<typeof start>>, count: number): Promise<void> {
+  const target = two.clusters.bridge.node("billing").connection(atom(two.billing1.name))!;
+  const { promise: until, resolve: wake } = Promise.withResolvers<void>();
+  const { scheduler } = stateOf(target);
+  const isBehind = vi.spyOn(scheduler, "isBehind", "get").mockReturnValue(true);
+  vi.spyOn(scheduler, "wait").mockReturnValue({ reason: "share", until });
+  two.cast(count);
+  await two.read();
+
+  isBehind.mockRestore();
+  wake();
+  await two.settled();
 }
 
 it("runs every cast of a burst once, with half of the share, while its node is read on", async () => {
@@ -127,20 +144,7 @@ it("lets casts pass to the limit when their lane is full, and counts each one th
 
 it("keeps the room of casts that wait for a slow receiver", async () => {
   await using two = await start();
-  const target = two.clusters.bridge.node("billing").connection(atom(two.billing1.name))!;
-  let wake = (): void => undefined;
-  const until = new Promise<void>((resolve) => {
-    wake = resolve;
-  });
-  const { scheduler } = stateOf(target);
-  const isBehind = vi.spyOn(scheduler, "isBehind", "get").mockReturnValue(true);
-  vi.spyOn(scheduler, "wait").mockReturnValue({ reason: "share", until });
-  two.cast(300);
-  await two.read();
-
-  isBehind.mockRestore();
-  wake();
-  await two.settled();
+  await castToSlowReceiver(two, 300);
   expect([two.started.length, two.refused()]).toEqual([50, 0]);
 });
 
@@ -200,4 +204,56 @@ it("a function that hangs delays no cast of another", async () => {
     expect(two.limits.casts.bytes).toBe(0);
     await expect.poll(() => two.echoed).toHaveLength(job);
   }
+});
+
+describe("with an untrusted cluster's default max_running", () => {
+  const startUntrusted = () => start(undefined, { untrusted: { shop: {} }, limits: {} });
+  const all = (count: number) => [...Array(count).keys()];
+
+  it("a burst runs whole, and leaves half of the limit to calls", async () => {
+    await using two = await startUntrusted();
+    two.cast(3000);
+    await two.settled();
+    expect(two.started).toEqual(all(512));
+    const call = two.erpc.call(BRIDGE, "jobs", "hold", [-1]);
+    await expect.poll(() => two.started.at(-1)).toBe(-1);
+
+    two.finish();
+    expect(await call).toBe(0);
+    await expect.poll(() => two.started.filter((job) => job !== -1)).toEqual(all(3000));
+  });
+
+  it("a burst outlasts a reload that changes the limit", async () => {
+    await using two = await startUntrusted();
+    two.cast(3000);
+    await two.settled();
+    const routes = two.routes.map((route) => (route === ROUTE ? route : { ...route, maxRunning: 1200 }));
+    await two.clusters.bridge.reload({ routes });
+    await expect.poll(() => two.started).toHaveLength(600);
+
+    two.finish();
+    await expect.poll(() => two.started).toEqual(all(3000));
+  });
+
+  it("casts pass calls that use over half of the limit, and wait while it is full", async () => {
+    await using two = await startUntrusted();
+    const calls = all(1000).map(() => two.erpc.call(BRIDGE, "jobs", "hold", [-1]));
+    await expect.poll(() => two.started).toHaveLength(1000);
+    two.cast(100);
+    await two.settled();
+    expect(two.started.slice(1000)).toEqual(all(24));
+
+    two.finish();
+    await Promise.all(calls);
+    await expect.poll(() => two.started.slice(1000)).toEqual(all(100));
+  });
+
+  it("a burst to a slow receiver runs whole", async () => {
+    await using two = await startUntrusted();
+    await castToSlowReceiver(two, 3000);
+    expect(two.started).toEqual(all(512));
+
+    two.finish();
+    await expect.poll(() => two.started).toEqual(all(3000));
+  });
 });

@@ -1,4 +1,4 @@
-// Makes a burst of function casts wait for room in `max_relations`.
+// Makes a burst of function casts wait for room in `max_relations`, and in a high `max_running`.
 //
 // Nobody would learn that a cast was refused. So once half of its node's share is in use, a cast waits until
 // earlier ones have ended, which leaves the other half to calls, links and monitors.
@@ -78,6 +78,8 @@ export class WaitingCasts {
   isDraining = false;
   /** Set while a reload applies. A node that it restarts frees the whole share, but takes no casts yet. */
   isHeld = false;
+  /** Whether `max_running` has room for a cast (see `Balancer.hasRoomForCast`). */
+  routeHasRoom: (delivery: Delivery, open: number, queued: number) => boolean = () => true;
   readonly #relations: RelationLimit;
   readonly #room: FragmentRoom;
   readonly #clock: Clock;
@@ -85,6 +87,7 @@ export class WaitingCasts {
   readonly #byNode = new WeakMap<Atom, NodeCasts>();
   readonly #waitingNodes = new Set<NodeCasts>();
   #queued = 0;
+  readonly #queuedByRoute = new Accounts<Traffic>();
 
   /** @param room identifies the cluster to the scheduler */
   constructor(relations: RelationLimit, room: FragmentRoom, clock: Clock) {
@@ -98,7 +101,7 @@ export class WaitingCasts {
     const { source, signal } = delivery;
     const node = this.#of(source);
     const route = routeOf(delivery);
-    if (!node.lanes.has(route) && this.#mayStart(node, route, source)) return false;
+    if (!node.lanes.has(route) && this.#mayStart(node, route, delivery)) return false;
 
     const { laneBytes } = THRESHOLDS;
     const cost = signal.size + TASK_BYTES;
@@ -136,6 +139,7 @@ export class WaitingCasts {
       node.open.add(route, change);
       node.queued += change;
       this.#queued += change;
+      this.#queuedByRoute.add(route, change);
     };
     count(1);
     return untilDone(step, () => count(-1));
@@ -185,10 +189,14 @@ export class WaitingCasts {
     return node;
   }
 
-  #mayStart(node: NodeCasts, route: Traffic, source: Connection): boolean {
+  #mayStart(node: NodeCasts, route: Traffic, delivery: Delivery): boolean {
     const { open, queued } = node;
+    // This wait needs no patience, because a cast that hangs stops counting against `max_running`.
+    if (!this.routeHasRoom(delivery, this.isDraining ? 0 : open.of(route), this.#queuedByRoute.of(route)))
+      return false;
+
     const hasRoom = this.#relations.hasRoomForCast(
-      source,
+      delivery.source,
       route,
       open.of(route),
       this.isDraining,
@@ -207,7 +215,7 @@ export class WaitingCasts {
   #step(node: NodeCasts): boolean {
     for (const [route, lane] of node.lanes) {
       const { delivery, forward, onStart, next } = lane.first;
-      if (this.isHeld || !this.#mayStart(node, route, delivery.source)) continue;
+      if (this.isHeld || !this.#mayStart(node, route, delivery)) continue;
 
       node.lanes.delete(route);
       if (next !== undefined) {
