@@ -33,7 +33,7 @@ export async function converted(
     const [head, topologies] = yaml.split("\ntopologies:\n") as [string, string];
     return {
       yaml,
-      topologies: topologies.replace(/^ {2}/gm, "").replace(/^(# )*# A line is missing.*\n/gm, ""),
+      topologies: topologies.replace(/^ {2}/gm, "").replace(/^[# ]*# A line is missing.*\n/gm, ""),
       notes: head.split('\n# Run "isthmus form')[0]!,
     };
   } finally {
