@@ -9,6 +9,7 @@ it("a monitor that has waited for a lookup fires for a later drop, although an e
   const sender = two.shop1.spawn();
   const dropped = () => [...bridge.router("shop").limits.dropped.values()].reduce((a, b) => a + b, 0);
   await two.settled();
+  const source = bridge.node("shop").connection(atom(two.shop1.name))!;
 
   // The first monitor keeps the sender with billing1, which is being dialed.
   const release = two.holdBilling();
@@ -21,7 +22,8 @@ it("a monitor that has waited for a lookup fires for a later drop, although an e
   const second = down(sender, ORDERS);
   await two.read();
   billing2.connection(atom(BRIDGE))!.resume();
-  await expect.poll(() => bridge.status().names[0].unknown).not.toContain(billing2.name);
+  const orders = () => bridge.router("shop").routes.lookUp(atom("orders"), source);
+  await expect.poll(() => orders() === undefined).toBe(true);
   const before = dropped();
   sender.send(ORDERS, Buffer.alloc(4000));
   await expect.poll(dropped).toBeGreaterThan(before);
