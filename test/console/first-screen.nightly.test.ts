@@ -88,7 +88,7 @@ it("a healthy pool reads as healthy", { timeout: 180_000 }, async () => {
 
   const summary = await status(3);
   expect(summary.filter((row) => / ready /.test(row))).toHaveLength(3);
-  expect(summary.length).toBeLessThanOrEqual(14);
+  expect(summary.length, summary.join("\n")).toBeLessThanOrEqual(14);
   expect(await page.locator("#state").textContent()).toBe("Ready");
   expect(await VIEWS.console()).toContain("1 of 3 bridges");
   for (const [message, view] of Object.entries(VIEWS).filter(([name]) => !name.includes("scrolled")))
