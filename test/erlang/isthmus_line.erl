@@ -13,6 +13,7 @@ serve(Last) ->
             serve(Last);
         {'$gen_cast', {N, _}} ->
             io:format("~s~n", [if N > Last -> "cast"; true -> "reordered" end]),
+            N > Last + 1 andalso io:format("missed some~n"),
             serve(N)
     end.
 

@@ -123,14 +123,20 @@ describeNetwork("a trunk on a real line", () => {
     expect(ratio).toBeGreaterThan(0.6);
   });
 
-  it.each([1, 5])(
-    "drops only the heavy sender's messages at %i Mbit/s, and names its node",
-    async (megabits) => {
-      await limit(megabits);
-      await answers(8);
-      await expect.poll(() => programs.dialing.output).toContain(`A process on heavy@${north.address}`);
-    },
-  );
+  it.each([1, 5])("holds back only the heavy sender at %i Mbit/s, and names its node", async (megabits) => {
+    const nodesIn = (message: string): string[] => {
+      const lines = programs.dialing.output.split("\n").filter((line) => line.includes(`"msg":"${message}"`));
+      return [...new Set(lines.map((line) => JSON.parse(line).node))];
+    };
+    const heavy = `heavy@${north.address}`;
+    await limit(megabits);
+    await answers(8);
+    await expect.poll(() => nodesIn("node paused")).toEqual([heavy]);
+
+    // A line that suddenly gets slower can stall for seconds, and a full lane then drops its messages.
+    if (programs.server.printed("missed some") > 0) expect(nodesIn("signal dropped")).toEqual([heavy]);
+    expect(nodesIn("signal dropped").filter((name) => name !== heavy)).toEqual([]);
+  });
 
   it("replaces a connection that a NAT gateway has forgotten", async () => {
     const [, port] = /:(\d+)/.exec(await north.run("ss", "-Htn", "state", "established", "dport = :8443"))!;
