@@ -153,6 +153,8 @@ it("runs the casts of a node that has left, and chooses another node for one tha
   two.cast(200);
   await two.settled();
   await two.shop1.close();
+  // Closing alone would first end the running casts. The next ones could then reach the node, and die with it.
+  two.billing1.disconnect(BRIDGE);
   await two.billing1.close();
   two.finish();
   await expect.poll(() => two.started.length).toBe(200);
