@@ -153,7 +153,7 @@ it("runs the casts of a node that has left, and chooses another node for one tha
   two.cast(200);
   await two.settled();
   await two.shop1.close();
-  // Closing alone would first end the running casts. The next ones could then reach the node, and die with it.
+  // Closing alone would first end the running casts, and the next ones could be lost with the node.
   two.billing1.disconnect(BRIDGE);
   await two.billing1.close();
   two.finish();
