@@ -87,7 +87,7 @@ export class ServiceScene {
   }
 
   configure(name: string, config: object): string {
-    return this.files.write(`${name}.yaml`, JSON.stringify({ boundary: "strict", pool: {}, ...config }));
+    return this.files.write(`${name}.yaml`, JSON.stringify({ pool: {}, ...config }));
   }
 
   async bridge(name: string, config: object, release: Release = "today"): Promise<Started> {
