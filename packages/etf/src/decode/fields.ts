@@ -1,4 +1,5 @@
-import { copyOf, textOf } from "#platform";
+import { textOf } from "#platform";
+import { ownCopy } from "../own-copy.ts";
 import { malformed } from "./problems.ts";
 
 /**
@@ -87,7 +88,7 @@ export function readMagnitude(
     const value = (high << 64n) | scratch.getBigUint64(0, true);
     return negative ? -value : value;
   }
-  const digits = copyOf(bytes.subarray(start, start + length)).reverse();
+  const digits = ownCopy(bytes.subarray(start, start + length)).reverse();
   const value = BigInt(`0x${textOf(digits, "hex")}`);
   return negative ? -value : value;
 }

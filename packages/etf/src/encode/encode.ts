@@ -1,5 +1,6 @@
-import { allocate, concat, copyOf, pin, zlib } from "#platform";
+import { pin, zlib } from "#platform";
 import { etfError } from "../errors.ts";
+import { ownCopy } from "../own-copy.ts";
 import type { Term } from "../term.ts";
 import { LocalTerm } from "../terms/scalars.ts";
 import { TermWriter, type TermWriterOptions } from "./term-writer.ts";
@@ -49,7 +50,7 @@ let pinned: Buffer | undefined;
  * @throws IsthmusError the codes of {@link TermWriter.term}
  */
 export function encode(term: Term, options?: EncodeOptions): Buffer {
-  if (term instanceof LocalTerm) return ownCopy(concat([copyOf([VERSION, LOCAL_EXT]), term.bytes]));
+  if (term instanceof LocalTerm) return ownCopy(Uint8Array.of(VERSION, LOCAL_EXT), term.bytes);
   if (options?.otpRelease !== undefined || options?.maxDepth !== undefined) {
     return finish(new TermWriter(writerOptions(options)), term, options);
   }
@@ -64,12 +65,6 @@ export function encode(term: Term, options?: EncodeOptions): Buffer {
   if (writer.bytes !== pinned && !pin(writer.bytes)) return ownCopy(bytes);
   pinned = writer.bytes;
   return bytes;
-}
-
-function ownCopy(bytes: Buffer): Buffer {
-  const own = allocate(bytes.length);
-  own.set(bytes);
-  return own;
 }
 
 function finish(writer: TermWriter, term: Term, options: EncodeOptions | undefined): Buffer {
@@ -111,5 +106,5 @@ function compress(plain: Buffer, level: number, deflate = zlib?.deflate): Buffer
   // Like a BEAM, use the compressed form only if it is smaller.
   if (packed.length + 6 >= plain.length) return plain;
   const size = plain.length - 1;
-  return ownCopy(concat([copyOf([VERSION, COMPRESSED, size >>> 24, size >>> 16, size >>> 8, size]), packed]));
+  return ownCopy(Uint8Array.of(VERSION, COMPRESSED, size >>> 24, size >>> 16, size >>> 8, size), packed);
 }

@@ -2,9 +2,10 @@
 //
 // This file is long because the encoder and the buffer are a single class. Splitting them would need a
 // function call for each byte, which costs more than writing the byte.
-import { allocate, BufferView, bytesOfText, concat, utf8Length, writeUtf8 } from "#platform";
+import { allocate, BufferView, bytesOfText, utf8Length, writeUtf8 } from "#platform";
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
+import { ownCopy } from "../own-copy.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom, atomWire } from "../terms/atom.ts";
 import { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
@@ -384,8 +385,7 @@ export class TermWriter {
   }
 
   #largeCopy(data: Uint8Array): Buffer {
-    const copy = allocate(data.length);
-    copy.set(data);
+    const copy = ownCopy(data);
     this.#onLargeCopy?.(copy);
     return copy;
   }
@@ -398,7 +398,7 @@ export class TermWriter {
     if (this.#attachedBytes > 0) {
       const parts: Buffer[] = [];
       this.takeParts(parts);
-      return concat(parts);
+      return ownCopy(...parts);
     }
     const taken = new BufferView(this.#memory, this.#start, this.position - this.#start);
     this.#start = this.position;

@@ -1,5 +1,5 @@
-import { copyOf } from "#platform";
 import { etfError } from "../errors.ts";
+import { ownCopy } from "../own-copy.ts";
 import { defineTerms } from "./define-terms.ts";
 
 /**
@@ -49,7 +49,7 @@ export class BitString {
     const last = bytes[bytes.length - 1] as number;
     const used = last & (0xff << (8 - bits)) & 0xff;
     if (used !== last) {
-      bytes = copyOf(bytes);
+      bytes = ownCopy(bytes);
       bytes[bytes.length - 1] = used;
     }
     this.bytes = bytes;

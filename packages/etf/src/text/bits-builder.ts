@@ -1,4 +1,5 @@
-import { allocate, bytesOfText, copyOf } from "#platform";
+import { allocate, bytesOfText } from "#platform";
+import { ownCopy } from "../own-copy.ts";
 import { BitString } from "../terms/scalars.ts";
 
 /** Collects the segments of `<<...>>`, which need not end at whole bytes. */
@@ -34,11 +35,11 @@ export class BitsBuilder {
   }
 
   finish(): Uint8Array | BitString {
-    if (this.#restSize === 0) return copyOf(this.#bytes.subarray(0, this.length));
+    if (this.#restSize === 0) return ownCopy(this.#bytes.subarray(0, this.length));
 
     this.#reserve(1);
     this.#bytes[this.length] = this.#rest << (8 - this.#restSize);
-    return new BitString(copyOf(this.#bytes.subarray(0, this.length + 1)), this.#restSize);
+    return new BitString(ownCopy(this.#bytes.subarray(0, this.length + 1)), this.#restSize);
   }
 
   #reserve(count: number): void {
