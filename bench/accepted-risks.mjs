@@ -6,8 +6,7 @@ export const NO_RISK = { accept_warnings: undefined };
 
 /** The text of a configuration in which every entry without its own `accept_warnings` accepts every risk. */
 export function acceptingRisks(configuration) {
-  // A checkout of 0.12 has the boundary only with this key.
-  const copy = structuredClone({ boundary: "strict", ...configuration });
+  const copy = structuredClone(configuration);
   const { clusters, routes, groups, policy, trunk } = copy;
   const entries = [clusters, routes, groups, policy, trunk?.sites].flatMap((all) => Object.values(all ?? {}));
   for (const entry of trunk === undefined ? entries : [trunk, ...entries])

@@ -57,7 +57,7 @@ export async function startBridge(checkout, nodes, routes) {
     clusters[node.id].discovery.hosts.push(node.name);
   }
 
-  const file = { boundary: "strict", pool: {}, admin: { listen: { port } }, clusters, routes };
+  const file = { pool: {}, admin: { listen: { port } }, clusters, routes };
   const started = await bridge(name, file, checkout);
   return { ...started, isReady: async () => (await fetch(`http://${HOST}:${port}/readyz`)).ok };
 }

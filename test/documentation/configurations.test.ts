@@ -29,14 +29,6 @@ it.each(examples)("isthmus check --strict accepts $place", async ({ text }) => {
   expect(status, printed.join("\n")).toBe(0);
 });
 
-it("no file names a boundary, because there is only one", () => {
-  const files = examples.filter(({ text }) => /^(routes|groups|mirrors|pairs|policy|people):/m.test(text));
-  expect(files.length).toBeGreaterThan(10);
-
-  const naming = files.filter(({ text }) => /^boundary:/m.test(text));
-  expect(naming.map(({ place }) => place)).toEqual([]);
-});
-
 it("no configuration stands in a block that is not marked as YAML, or in a sentence", () => {
   const section = "(?:clusters|routes|groups|mirrors|pairs|policy|trunk|topologies)";
   const hidden = pagesIn("").flatMap((page) => {

@@ -83,10 +83,6 @@ it("the demo differs only in its routes", () => {
   expectStarter(read("examples/two-clusters/isthmus.yaml"), { routes, shutdown: undefined });
 });
 
-it.each(bridgeFiles("examples"))("%s names no boundary, because there is only one", (path) => {
-  expect(read(path)).not.toMatch(/^boundary:/m);
-});
-
 it("the path quotes the example's code unchanged", () => {
   const unindented = (text: string): string => text.replace(/^ +/gm, "");
   const quotes = [...PATH_PAGES.flatMap((page) => blocksOf(page, "elixir")), blockWith("deploy", "vm.args")];

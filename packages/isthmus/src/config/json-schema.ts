@@ -61,7 +61,7 @@ function convert(part: Shape): JsonSchema {
   if (part.pipe !== undefined) return piped(part.pipe);
   const { type, wrapped, options = [], entries, value, item, items, literal } = part;
   if (wrapped !== undefined) {
-    const plain = typeof part.default === "object" ? undefined : part.default;
+    const plain = typeof part.default === "object" ? undefined : (part.default ?? part.shownDefault);
     return { ...convert(wrapped), ...(plain !== undefined && { default: plain }) };
   }
   if (entries !== undefined) {

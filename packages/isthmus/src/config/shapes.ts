@@ -15,6 +15,8 @@ export interface Shape extends OptionFacts {
   readonly isName?: boolean;
   readonly wrapped?: Shape;
   readonly default?: unknown;
+  /** A default that editors show, but that the bridge applies instead of the schema. */
+  readonly shownDefault?: unknown;
   readonly pipe?: readonly Shape[];
   readonly options?: readonly (Shape | string)[];
   readonly entries?: Readonly<Record<string, Shape>>;

@@ -196,7 +196,7 @@ watch_config: true
     ],
     [
       "{ action: allow, pid: true, rate: { per_second: 0 } }",
-      "policy[0].rate.per_second: must be a whole number from 1",
+      "policy[0].rate.per_second: must be a number from 0.001",
     ],
     ["{ action: allow, pid: true, rate: { burst: 5 } }", "policy[0].rate: lacks the key per_second."],
     ["{ id: a, action: deny }\n  - { id: a, action: deny }", "policy[1].id: is also the id of policy[0]"],
@@ -344,7 +344,7 @@ describe("problems", () => {
     [
       "a key far from all others",
       small("cookie: abc", "cookie: abc\n    colour: red"),
-      "5:5 clusters.shop.colour: is not a key here. Use one of node, cookie, clients, listen, epmd, tls, discovery, tick_time",
+      "5:5 clusters.shop.colour: is not a key here. Delete it, or use one of node, cookie, clients, listen, epmd, tls, discovery, tick_time",
     ],
     [
       "a key that belongs one level deeper",

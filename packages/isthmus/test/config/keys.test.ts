@@ -41,7 +41,8 @@ it.each([
     .replace(/\w+: about\(|".*?"|^ *(\/\/|\/?\*).*/gm, "");
   // These sections are passed on whole. Either the compiler checks their keys, or they are made from the
   // options. `home` can only be true, so its presence is all that is read.
-  const passedOn = /^(routes|mirrors|groups|pairs|policy|log)\b|\b(limits|guard|removal|database)\.|\.home$/;
+  const passedOn =
+    /^(routes|mirrors|groups|pairs|policy|pool|log)\b|\b(limits|guard|removal|database)\.|\.home$/;
 
   const paths = keyFacts(schema).map(({ path }) => path);
   const isRead = (path: string) => new RegExp(`\\b${path.split(".").at(-1)}\\b`).test(code);

@@ -37,19 +37,10 @@ const check = async (more: string, parts?: Parts): Promise<string[]> => named(aw
 const FUNCTION = "routes: [{ from: shop, to: billing, function: Billing.Api.charge/1, nodes: billing* }]";
 const UNTRUSTED = { shop: "untrusted: true" };
 
-describe("a mode that no longer exists", () => {
-  it.each([
-    ["boundary: standard", /boundary can only be strict.*First run Isthmus 0.12 with boundary: log/],
-    ["boundary: log", /boundary can only be strict/],
-    ["policy_mode: log", /policy_mode no longer exists.*Delete it/],
-    ["policy_mode: enforce", /policy_mode no longer exists/],
-  ])("%s is refused", async (line, message) => {
-    await expect(check(`${line}\n${FUNCTION}`)).rejects.toThrow(message);
-  });
-
-  it("does not include boundary: strict, which a rollback needs", async () => {
-    expect(await check(`boundary: strict\n${FUNCTION}`)).toEqual([]);
-  });
+it("says to delete a key that does not exist", async () => {
+  await expect(check(`boundary: strict\n${FUNCTION}`)).rejects.toThrow(
+    "boundary is not a key here. Delete it",
+  );
 });
 
 describe("default_cookie", () => {
