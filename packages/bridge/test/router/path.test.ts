@@ -1,8 +1,8 @@
 import { atom } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
 import type { Delivery } from "../../src/router/delivery.ts";
-import { Forwarder, type ForwarderParts } from "../../src/router/forwarder.ts";
 import { BroadcastBudget, BroadcastLimit } from "../../src/router/limits/broadcast-limit.ts";
+import { Messages } from "../../src/router/messages/messages.ts";
 import { failure, startWithOpenPids } from "./two-clusters.ts";
 
 it.each([
@@ -19,7 +19,7 @@ it.each([
 
 it("reports and counts a broadcast for which a slow site has no room", () => {
   const [overLimit, counts] = [vi.fn(), { dropped: 0 }];
-  const forwarder = new Forwarder({ failed: { overLimit } } as unknown as ForwarderParts);
+  const path = new Messages({ failed: { overLimit } }, undefined);
   const broadcastBudget = new BroadcastBudget(new BroadcastLimit());
   const to = { isRemote: true, mirrors: new Map(), node: { connection: () => undefined } };
   const direction = { to, broadcastBudget, broadcasts: { counts: () => counts } };
@@ -28,9 +28,9 @@ it("reports and counts a broadcast for which a slow site has no room", () => {
     signal: { size: 100 },
     broadcast: { pubSub: "Shop.PubSub" },
   } as unknown as Delivery;
-  expect(forwarder.dropIfFull(delivery, "unfinished")).toBe(false);
+  expect(path.dropIfFull(delivery, "unfinished")).toBe(false);
   broadcastBudget.take(100);
-  expect([forwarder.dropIfFull(delivery, "unfinished"), counts.dropped]).toEqual([true, 1]);
+  expect([path.dropIfFull(delivery, "unfinished"), counts.dropped]).toEqual([true, 1]);
   expect(overLimit).toHaveBeenCalledExactlyOnceWith(
     delivery,
     expect.objectContaining({ code: "BROADCAST_LIMIT" }),

@@ -1,23 +1,23 @@
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { SIZES } from "@isthmus/core/internal";
 import { Atom, atom, Pid, type Reference, TermMap } from "@isthmus/etf";
-import { openProxy } from "../identity/translator.ts";
-import { DUPLICATE_CHECK } from "../plan/reserved-names.ts";
-import { isDangerous } from "../policy/dangerous-requests.ts";
-import { readForm } from "../policy/form.ts";
-import { OPERATION } from "../policy/operation.ts";
-import type { BridgedCluster, MirroredNode } from "./cluster.ts";
-import { ANY_TARGET, CopiedTerm } from "./copied-term.ts";
-import type { Delivery } from "./delivery.ts";
-import type { FailedSignals } from "./failed-signals.ts";
-import { type ForwardedRpc, REX } from "./functions/forwarded-rpc.ts";
-import { peekRouted } from "./functions/peek-call.ts";
-import { ArrivalQuestions } from "./own/arrival-question.ts";
-import { BARRIER } from "./own/own-monitors.ts";
-import { OWN_TERMS } from "./own/own-terms.ts";
-import { readTuple } from "./read-tuple.ts";
-import { NOCONNECTION, NOPROC } from "./relations/reasons.ts";
-import type { Routes } from "./targets/routes.ts";
+import { openProxy } from "../../identity/translator.ts";
+import { DUPLICATE_CHECK } from "../../plan/reserved-names.ts";
+import { isDangerous } from "../../policy/dangerous-requests.ts";
+import { readForm } from "../../policy/form.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import type { BridgedCluster, MirroredNode } from "../cluster.ts";
+import { ANY_TARGET, CopiedTerm } from "../copied-term.ts";
+import type { Delivery } from "../delivery.ts";
+import type { FailedSignals } from "../failed-signals.ts";
+import { REX } from "../functions/function-request.ts";
+import { ArrivalQuestions } from "../own/arrival-question.ts";
+import { BARRIER } from "../own/own-monitors.ts";
+import { OWN_TERMS } from "../own/own-terms.ts";
+import { readTuple } from "../read-tuple.ts";
+import { NOCONNECTION, NOPROC } from "../relations/reasons.ts";
+import type { Destination } from "../targets/destination.ts";
+import type { Routes } from "../targets/routes.ts";
 
 /** The process that gets the log events of functions whose group leader is on another node. */
 const LOGGER_PROXY = atom("logger_proxy");
@@ -34,21 +34,19 @@ const NET_KERNEL = atom("net_kernel");
  */
 export type Resolved = "found" | "ours" | "done";
 
-/** The first step in routing a signal, which finds its receiver. */
+/** The first step on the path of a message, which finds its receiver. */
 export class Resolver {
   readonly #routes: Routes;
   readonly #cluster: BridgedCluster;
-  readonly #rpc: ForwardedRpc;
   readonly #failed: FailedSignals;
   readonly #arrivals: ArrivalQuestions;
   /** Holds the copy of a message that has no route, so that its operation can be logged. */
   readonly #unrouted = CopiedTerm.unchanged();
 
   /** @param cluster the sending cluster */
-  constructor(cluster: BridgedCluster, routes: Routes, rpc: ForwardedRpc, failed: FailedSignals) {
+  constructor(cluster: BridgedCluster, routes: Routes, failed: FailedSignals) {
     this.#cluster = cluster;
     this.#routes = routes;
-    this.#rpc = rpc;
     this.#failed = failed;
     this.#arrivals = new ArrivalQuestions(cluster, routes);
   }
@@ -64,12 +62,11 @@ export class Resolver {
     // neither does a bridge without that server, such as one that carries only trackers.
     if (to === DUPLICATE_CHECK && (mirrored !== undefined || !cluster.isOwnProcess(to))) {
       this.#classify(delivery);
-      this.#failed.answer(delivery, NOPROC, "noproc");
+      this.#failed.answer(delivery, NOPROC, { outcome: "noproc" });
       return "done";
     }
     if (to instanceof Atom)
       return mirrored === undefined ? this.#name(delivery, to) : this.#mirrored(delivery, to, mirrored);
-    if (signal.kind === SIGNAL.SPAWN_REQUEST) return this.#function(delivery);
     if (to === undefined || to.node !== (mirrored?.name ?? cluster.self)) return "ours";
     // The pid or reference belongs to the bridge's own node. Mirrors have no processes of their own.
     if (mirrored === undefined && to.creation === cluster.creation)
@@ -87,13 +84,11 @@ export class Resolver {
       failed.deny(delivery, "a forged or outdated process identifier");
       return "done";
     }
-    delivery.direction = cluster.direction(remote!.cluster as BridgedCluster);
-    delivery.to = own;
-    delivery.node = own.node;
+    delivery.address(cluster.direction(remote!.cluster as BridgedCluster), own, own.node);
     const there = delivery.direction.to;
     // The bridge's own processes cannot be reached from another cluster.
     if (own.node !== there.self && !there.mirrors.has(own.node)) return "found";
-    failed.answer(delivery, NOPROC, "noproc");
+    failed.answer(delivery, NOPROC, { outcome: "noproc" });
     return "done";
   }
 
@@ -113,10 +108,9 @@ export class Resolver {
         failed.deny(delivery, reason, "a name on one node of another site");
         return "done";
       }
-      delivery.route = route;
-      return this.#found(delivery, route.cluster, route.name, route.node);
+      return this.#found(delivery, route.cluster, route.name, route.node, route);
     }
-    if (name === REX) return this.#function(delivery);
+    if (name === REX) return toOwnRex(delivery);
     if (name === NET_KERNEL) return this.#netKernel(delivery);
     if (name === LOGGER_PROXY) {
       const resolved = this.#log(delivery);
@@ -135,33 +129,21 @@ export class Resolver {
   #mirrored(delivery: Delivery, name: Atom, { cluster, node }: MirroredNode): Resolved {
     const { trusted } = this.#cluster.direction(cluster).policy;
     if (name === NET_KERNEL && !trusted) return this.#netKernel(delivery);
-    if (name === REX && !trusted) return this.#function(delivery);
+    if (name === REX && !trusted) return toOwnRex(delivery);
     const logged = name === LOGGER_PROXY && !trusted ? this.#log(delivery) : undefined;
     return logged ?? this.#found(delivery, cluster, name, node);
   }
 
-  #found(delivery: Delivery, cluster: BridgedCluster, name: Atom, node: Atom | undefined): Resolved {
-    delivery.direction = this.#cluster.direction(cluster);
-    delivery.to = name;
-    delivery.node = node;
+  #found(
+    delivery: Delivery,
+    cluster: BridgedCluster,
+    name: Atom,
+    node: Atom | undefined,
+    route?: Destination,
+  ): Resolved {
+    delivery.address(this.#cluster.direction(cluster), name, node, route);
     if (node !== undefined) return "found";
     this.#failed.answer(delivery, NOCONNECTION);
-    return "done";
-  }
-
-  /**
-   * Resolves a request to run a function. A monitor of the bridge's `rex` is ignored, because that process
-   * never exits.
-   */
-  #function(delivery: Delivery): Resolved {
-    const { kind, missingBytes } = delivery.signal;
-    if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
-      return kind === SIGNAL.MONITOR ? "done" : "ours";
-    delivery.calledFunction = peekRouted(delivery.signal);
-    if (this.#rpc.resolve(delivery))
-      return delivery.node !== undefined || this.#rpc.choose(delivery) ? "found" : "done";
-    if (missingBytes > 0) return "ours";
-    this.#rpc.deny(delivery);
     return "done";
   }
 
@@ -212,6 +194,11 @@ export class Resolver {
     delivery.body = this.#unrouted.copy(delivery.signal, bodyStart, bodyEnd, ANY_TARGET);
     return true;
   }
+}
+
+/** A monitor of the bridge's `rex` is ignored, because that process never exits. */
+function toOwnRex({ signal }: Delivery): Resolved {
+  return signal.kind === SIGNAL.MONITOR ? "done" : "ours";
 }
 
 /** The group leader in a log event: `{log, Level, Report, Meta}` or `{log, Level, Format, Args, Meta}`. */

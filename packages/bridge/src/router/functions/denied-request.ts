@@ -4,8 +4,8 @@
 
 import { SIGNAL, Signal } from "@isthmus/core/channel";
 import { atom, encode, type Term } from "@isthmus/etf";
-import { peekArguments } from "../functions/peek-call.ts";
-import { OWN_TERMS } from "./own-terms.ts";
+import { OWN_TERMS } from "../own/own-terms.ts";
+import { peekArguments } from "./peek-call.ts";
 
 /** The caller sees this in the stack trace, in place of each argument. */
 const OMITTED = atom("...");
