@@ -6,6 +6,8 @@ defmodule Isthmus.StreamTest do
   def from_erlang(values), do: :isthmus_stream.from(values)
   def fails, do: Isthmus.Stream.new(fn emit -> emit.(1) && exit("secret") end)
 
+  def refuses, do: {:error, :forbidden}
+
   def concurrent(count) do
     Isthmus.Stream.new(fn emit -> 1..count |> Task.async_stream(emit) |> Stream.run() end)
   end
@@ -23,24 +25,81 @@ defmodule Isthmus.StreamTest do
     assert Enum.to_list(from_erlang([1, 2])) == [1, 2]
   end
 
-  test "a local caller's halt ends a callback, which cannot be zipped" do
-    callback =
-      Isthmus.Stream.new(fn emit ->
-        try do
-          Enum.each(1..1000, emit)
-          flunk("the callback has gone on")
-        after
-          send(self(), :closed)
-        end
-      end)
+  # Emits without end, and tells the test when its cleanup has run.
+  defp endless(test \\ self()) do
+    Isthmus.Stream.new(fn emit ->
+      try do
+        Enum.each(Stream.iterate(1, &(&1 + 1)), &(send(test, {:made, &1}) && emit.(&1)))
+      after
+        Process.sleep(20)
+        send(test, :closed)
+      end
+    end)
+  end
 
-    assert Enum.take(callback, 2) == [1, 2]
+  test "a local callback makes no value in advance, and a halt waits for its cleanup" do
+    Process.flag(:trap_exit, true)
+    assert Enum.take(endless(), 2) == [1, 2]
+    assert Process.info(self(), :messages) == {:messages, [{:made, 1}, {:made, 2}, :closed]}
+  end
+
+  test "a local callback ends when its reader raises or dies" do
+    assert_raise ArgumentError, fn -> Enum.each(endless(), fn _ -> raise ArgumentError end) end
     assert_received :closed
-    assert catch_error(Enum.zip(callback, callback)) == :callback_cannot_be_suspended
+
+    values = endless()
+    spawn(fn -> Enum.each(values, fn _ -> Process.exit(self(), :kill) end) end)
+    assert_receive :closed
+  end
+
+  test "a local callback's failure reaches its reader as it is" do
+    assert catch_exit(Enum.to_list(fails())) == "secret"
+    assert_raise KeyError, fn -> Enum.to_list(Isthmus.Stream.new(fn _ -> raise KeyError end)) end
+    assert catch_exit(Enum.to_list(Isthmus.Stream.new(fn _ -> Process.exit(self(), :kill) end))) == :killed
+  end
+
+  test "a local callback has its reader's callers and metadata, and `from` stays in the reader" do
+    Logger.metadata(request_id: "r1")
+    Process.put(:"$callers", [:c.pid(0, 1, 0)])
+    inherited = Isthmus.Stream.new(& &1.({Process.get(:"$callers"), Logger.metadata()}))
+    assert Enum.to_list(inherited) == [{[self(), :c.pid(0, 1, 0)], [request_id: "r1"]}]
+    assert Enum.to_list(Isthmus.Stream.from(Stream.map([1], fn _ -> self() end))) == [self()]
+  end
+
+  for kind <- [:remote, :local, :erlang] do
+    test "a #{kind} stream can be suspended, also by a server that consumes its own mailbox" do
+      Process.flag(:trap_exit, true)
+      all = Enum.to_list(1..3000)
+
+      values =
+        %{remote: stream(:numbers, [3000]), local: Isthmus.Stream.new(&Enum.each(all, &1)), erlang: from_erlang(all)}
+        |> Map.fetch!(unquote(kind))
+
+      assert Enum.to_list(Stream.flat_map(values, &[&1])) == all
+      assert Enum.to_list(Stream.zip(values, values)) == Enum.zip(all, all)
+      assert for({:ok, value} <- Task.async_stream(values, & &1), do: value) == all
+      assert values |> Stream.each(fn _ -> Programs.empty_mailbox() end) |> Enum.to_list() == all
+    end
+  end
+
+  test "after a halt, emit drops its value in any other process" do
+    server = start_supervised!({Agent, fn -> nil end})
+
+    values = Isthmus.Stream.new(&Agent.update(server, fn _ -> Enum.each(1..100, &1) && :finished end, :infinity))
+    assert Enum.take(values, 1) == [1]
+    assert Agent.get(server, & &1) == :finished
+  end
+
+  test "a function can refuse" do
+    error = assert_raise Isthmus.Pool.Error, fn -> Enum.to_list(stream(:refuses, [])) end
+    assert error.reason == {:failed, {:error, :forbidden}}
+    assert error.message =~ "has refused with {:error, :forbidden}"
+    assert_received {[:isthmus, :pool, :stream, :stop], _, %{outcome: :ok}}
   end
 
   test "several processes can emit" do
     assert Enum.sort(stream(:concurrent, [3000])) == Enum.to_list(1..3000)
+    assert Enum.sort(concurrent(300)) == Enum.to_list(1..300)
   end
 
   test "wrong options and arguments raise at once, and do not show the arguments" do

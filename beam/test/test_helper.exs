@@ -58,6 +58,15 @@ defmodule Programs do
   def noted(context, start), do: until(fn -> Enum.find(journal(context), &String.starts_with?(&1, start)) end)
   def release(context), do: File.write!(context.journal <> ".release", "")
 
+  @doc "Consumes all messages, as a server does between two requests."
+  def empty_mailbox do
+    receive do
+      _ -> empty_mailbox()
+    after
+      0 -> :ok
+    end
+  end
+
   def running?(pid) do
     {state, _} = System.cmd("ps", ["-o", "stat=", "-p", "#{pid}"])
     state != "" and not String.starts_with?(state, "Z")

@@ -18,7 +18,9 @@ import { pathWith, requireOtp } from "../support/peers.ts";
 
 export const PAGE = readFileSync(join(root, "docs/guides/streams.md"), "utf8");
 const BLOCKS = Array.from(PAGE.matchAll(/^```\w+\n(.*?)^```/gms), ([, code]) => code!);
-const ERLANG_SOURCES = ["pool", "drain", "stream", "stream_sender"].map((name) => `src/isthmus_${name}.erl`);
+const ERLANG_SOURCES = ["pool", "drain", "stream", "stream_reader", "stream_sender"].map(
+  (name) => `src/isthmus_${name}.erl`,
+);
 const ELIXIR_SOURCES = ["pool", "drain", "stream"].map((name) => `lib/isthmus/${name}.ex`);
 
 /** The guide's web server, with the real client and with its stub. */

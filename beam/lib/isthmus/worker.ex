@@ -190,7 +190,7 @@ defmodule Isthmus.Worker do
     deadline = deadline(options[:timeout])
     library = json_library(group, options)
     if options[:json] == nil, do: Structs.refuse!(request)
-    call = %{group: group, message: Json.encode(request, library), window: nil, ticket: Ticket.new()}
+    call = %{group: group, caller: self(), message: Json.encode(request, library), window: nil, ticket: Ticket.new()}
     stop = Optional.span(:call, call)
 
     case start(call, deadline) do
@@ -218,10 +218,11 @@ defmodule Isthmus.Worker do
     if options[:json] == nil, do: Structs.refuse!(request)
 
     open = fn ->
-      call = %{group: group, message: Json.encode(request, library), window: window, ticket: Ticket.new()}
+      message = Json.encode(request, library)
+      call = %{group: group, caller: self(), message: message, window: window, ticket: Ticket.new()}
       stop = Optional.span(:stream, call)
-      {attempt, first} = start(call, deadline(timeout))
-      %{reader: Reader.new(attempt, first, window), stop: stop, error: nil}
+      deadline = deadline(timeout)
+      %{reader: Reader.open(fn -> start(call, deadline) end, window), stop: stop, error: nil}
     end
 
     next = fn
@@ -238,7 +239,7 @@ defmodule Isthmus.Worker do
     end
 
     Stream.resource(open, next, fn state ->
-      Reader.close(state.reader)
+      :isthmus_stream_reader.close(state.reader)
       state.stop.(state.error)
     end)
   end

@@ -12,8 +12,8 @@ defmodule Isthmus.Worker.Attempt do
 
   @typedoc "How far a stream's handler may be ahead. A worker in the cluster sends batches of one value."
   @type window :: {pos_integer, :values | :batches}
-  @typedoc "With a `window`, it asks for a stream."
-  @type request :: %{group: GenServer.server(), message: term, window: window | nil, ticket: Ticket.t()}
+  @typedoc "With a `window`, it asks for a stream, whose keeper makes the attempt on behalf of `caller`."
+  @type request :: %{group: GenServer.server(), caller: pid, message: term, window: window | nil, ticket: Ticket.t()}
   @typedoc "Only a pool's requests have an `:id`."
   @type t :: %{replica: pid, pid: pid, ref: reference, id: pos_integer | nil, ticket: Ticket.t()}
   @type answer :: {:values, [term, ...]} | {:reply | :error, term}
@@ -23,7 +23,7 @@ defmodule Isthmus.Worker.Attempt do
   def open(%{group: group} = request, tried, timeout) do
     Ticket.clear(request.ticket)
 
-    with {pid, replica, id} <- if(Pool.pool?(group), do: find_pool(group, tried), else: find_replica(group, tried)) do
+    with {pid, replica, id} <- if(Pool.pool?(group), do: find_pool(group, tried), else: find_replica(request, tried)) do
       # The BEAM skips the older messages in the mailbox only if the compiler can follow `ref` from here to `receive`.
       ref = :erlang.monitor(:process, pid, alias: :demonitor)
       attempt = %{replica: replica, pid: pid, ref: ref, id: id, ticket: request.ticket}
@@ -45,11 +45,11 @@ defmodule Isthmus.Worker.Attempt do
     end
   end
 
-  defp find_replica(group, tried) do
+  defp find_replica(%{group: group, caller: caller}, tried) do
     replicas = Cluster.members(group) -- tried
 
     if replicas != [] do
-      courier = Courier.start()
+      courier = Courier.start(caller)
       {courier, Cluster.assign(courier, replicas), nil}
     end
   end
@@ -60,14 +60,14 @@ defmodule Isthmus.Worker.Attempt do
     Courier.call(attempt.pid, attempt.ref, request.group, attempt.replica, request.message, window)
   end
 
-  defp deliver(%{pid: pool, id: id, ref: ref}, %{message: message, window: window, ticket: ticket}) do
-    frame = Channel.frame(id, pool_call(message, ref, window))
+  defp deliver(%{pid: pool, id: id, ref: ref}, %{caller: caller, ticket: ticket} = request) do
+    frame = Channel.frame(id, pool_call(caller, request.message, ref, request.window))
     since = System.monotonic_time(:millisecond)
-    send(pool, {:request, %{id: id, caller: self(), ref: ref, frame: frame, since: since, ticket: ticket}})
+    send(pool, {:request, %{id: id, caller: caller, ref: ref, frame: frame, since: since, ticket: ticket}})
   end
 
-  defp pool_call(message, _ref, nil), do: {:call, self(), message}
-  defp pool_call(message, ref, {size, unit}), do: {:call, self(), {:"$stream", ref, size, message}, unit}
+  defp pool_call(caller, message, _ref, nil), do: {:call, caller, message}
+  defp pool_call(caller, message, ref, {size, unit}), do: {:call, caller, {:"$stream", ref, size, message}, unit}
 
   @doc "Waits for the next answer. Any answer but a stream's values ends the attempt."
   @spec await(t, timeout) :: answer
@@ -106,7 +106,7 @@ defmodule Isthmus.Worker.Attempt do
   defp waiting?(attempt), do: Ticket.stamped_at(attempt.ticket) == nil
 
   @doc "Lets a stream's handler send `count` more values or batches, whichever its window counts."
-  @spec more(t, pos_integer) :: term
+  @spec more(t, non_neg_integer) :: term
   def more(%{id: nil, pid: courier}, count), do: send(courier, {Courier, :more, count})
 
   def more(%{id: id, pid: pool, ref: ref}, count),

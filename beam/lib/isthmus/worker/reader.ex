@@ -1,41 +1,89 @@
 defmodule Isthmus.Worker.Reader do
   @moduledoc false
-  # Takes a stream's values one by one from their batches, and lets the handler go on as they are used up.
+  # The keeper of a worker's stream (see `:isthmus_stream_reader`). It hands the batches over, and lets the handler go on
+  # as they are used up.
 
   alias Isthmus.Worker.Attempt
 
-  # `first` is the answer that came when the stream was opened, and `values` is what is left of the current batch.
-  # `taken` is the part of the window that has been used up but not given back.
-  defstruct [:attempt, :first, :unit, :give_back_at, values: [], taken: 0]
+  # `answer` has arrived, but has not been handed over. `taken` is the part of the window that has been handed over, but
+  # not given back.
+  defstruct [:reader, :attempt, :answer, :unit, :give_back_at, taken: 0]
 
-  @type t :: %__MODULE__{}
+  @typep t :: %__MODULE__{}
+  @typedoc "Sends the request, and returns its first answer. There is no attempt if no replica has accepted it."
+  @type start :: (() -> {Attempt.t() | nil, Attempt.answer()})
 
-  @doc "There is no attempt if no replica has accepted the request."
-  @spec new(Attempt.t() | nil, Attempt.answer(), Attempt.window()) :: t
-  def new(attempt, first, {size, unit}) do
-    # Half a window is given back at a time, well before the handler runs out.
-    %__MODULE__{attempt: attempt, first: first, unit: unit, give_back_at: div(size + 1, 2)}
+  @spec open(start, Attempt.window()) :: :isthmus_stream_reader.reader()
+  def open(start, {size, unit}) do
+    caller = self()
+
+    :isthmus_stream_reader.start(fn reader ->
+      # The monitor cannot end a wait for the worker.
+      Process.link(caller)
+      :isthmus_stream_reader.follow_downstream()
+      # Half a window is given back at a time, well before the handler runs out.
+      keep(started(%__MODULE__{reader: reader, unit: unit, give_back_at: div(size + 1, 2)}, start))
+      Process.unlink(caller)
+    end)
   end
 
-  @spec next(t, timeout) :: {:value, term, t} | {:reply | :error, term}
-  def next(%{taken: taken, give_back_at: taken} = reader, timeout) do
-    Attempt.more(reader.attempt, taken)
-    next(%{reader | taken: 0}, timeout)
-  end
-
-  def next(%{values: [value | rest]} = reader, _timeout) do
-    used = if reader.unit == :values or rest == [], do: 1, else: 0
-    {:value, value, %{reader | values: rest, taken: reader.taken + used}}
-  end
-
+  @spec next(:isthmus_stream_reader.reader(), timeout) ::
+          {:value, term, :isthmus_stream_reader.reader()} | {:reply | :error, term}
   def next(reader, timeout) do
-    with {:values, values} <- reader.first || Attempt.await(reader.attempt, timeout) do
-      next(%{reader | values: values, first: nil}, timeout)
+    case :isthmus_stream_reader.next(reader, timeout) do
+      {:raise, kind, error, stack} -> :erlang.raise(kind, error, stack)
+      {:error, :exit, reason} -> exit(reason)
+      answer -> answer
     end
   end
 
-  @doc "Stops the handler, unless the stream has ended."
-  @spec close(t) :: :ok
-  def close(%{attempt: nil}), do: :ok
-  def close(%{attempt: attempt}), do: Attempt.cancel(attempt, :shutdown)
+  @spec started(t, start) :: t
+  defp started(state, start) do
+    {attempt, answer} = start.()
+    %{state | attempt: attempt, answer: answer}
+  catch
+    kind, error -> %{state | answer: {:raise, kind, error, __STACKTRACE__}}
+  end
+
+  @spec keep(t) :: term
+  defp keep(%{reader: reader, attempt: attempt} = state) do
+    receive do
+      {:next, from, timeout} ->
+        state = give_back(state)
+        hand_over(from, state.answer || Attempt.await(attempt, timeout), state)
+
+      # A handler that passes another stream on needs this sign of life.
+      :alive ->
+        if attempt, do: Attempt.more(attempt, 0)
+        keep(state)
+
+      {:close, _from} ->
+        if attempt, do: Attempt.cancel(attempt, :shutdown)
+
+      {:DOWN, ^reader, _, _, _} ->
+        :ok
+    end
+  end
+
+  @spec hand_over(reference, term, t) :: term
+  defp hand_over(from, {:values, values}, %{unit: :batches} = state) do
+    send(from, {from, {:values, values}})
+    keep(%{state | answer: nil, taken: state.taken + 1})
+  end
+
+  defp hand_over(from, {:values, values}, %{unit: :values} = state) do
+    {first, rest} = Enum.split(values, state.give_back_at - state.taken)
+    send(from, {from, {:values, first}})
+    keep(%{state | answer: if(rest != [], do: {:values, rest}), taken: state.taken + length(first)})
+  end
+
+  defp hand_over(from, ending, _state), do: send(from, {from, ending})
+
+  @spec give_back(t) :: t
+  defp give_back(%{taken: taken, give_back_at: taken} = state) do
+    Attempt.more(state.attempt, taken)
+    %{state | taken: 0}
+  end
+
+  defp give_back(state), do: state
 end
