@@ -62,7 +62,7 @@ function mayNameCode(term: Term): boolean {
   return Array.isArray(last) && last.some(isItem);
 }
 
-const shown = (term: Term): string => inspectTerm(term, { depth: Infinity });
+const shown = (term: Term): string => inspectTerm(term);
 const withoutFuns = (text: string): string => text.replaceAll(shown(FUN), "{removed_fun, 2}");
 
 /** @param cross returns undefined if the term was denied */

@@ -56,7 +56,7 @@ it("proposes a PubSub that both clusters run without a warning, and uses the rea
   const { routes, groups, warnings } = await parseConfig(uncommented, { file: "isthmus.yaml", env: {} });
   expect(routes.at(-1)).toMatchObject({ to: "billing", ready: "Billing.Ready" });
   expect(groups).toHaveLength(2);
-  expect(warnings.filter(({ path }) => path[0] === "groups")).toEqual([]);
+  expect(warnings.filter(({ key }) => key.startsWith("groups"))).toEqual([]);
 });
 
 it("writes the starter's file, once its comment is filled in", () => {

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { kubernetes } from "../../src/kubernetes/index.ts";
+import { readOptions, snakeCase } from "../../src/options.ts";
 import { refuse, status } from "./api-server.ts";
 import { type ApiObject, endpoints, pod, slice } from "./objects.ts";
 import { passing, until, workbench } from "./workbench.ts";
@@ -12,21 +13,40 @@ describe("options", () => {
   const minimal = { nodeBasename: "shop", selector: "app=shop" };
 
   it("accept libcluster's names and atoms, or ours", () => {
-    kubernetes.from({
+    const libcluster = {
       kubernetes_node_basename: "shop",
       kubernetes_selector: "app=shop,tier in (web)",
       kubernetes_namespace: "prod",
       kubernetes_ip_lookup_mode: ":pods",
       mode: ":hostname",
       kubernetes_service_name: "shop-headless",
-      kubernetes_cluster_name: "cluster",
+      kubernetes_cluster_name: "east",
       kubernetes_master: "kubernetes.default.svc",
       kubernetes_service_account_path: "/run/sa",
       kubernetes_use_cached_resources: true,
       polling_interval: 10_000,
-    });
-    kubernetes.from({ node_basename: "shop", selector: "app=shop", ip_lookup_mode: "endpoint_slices" });
-    kubernetes({ ...minimal, ipLookupMode: "endpoint_slices", mode: "dns" });
+    };
+    const ours = {
+      nodeBasename: "shop",
+      selector: "app=shop,tier in (web)",
+      namespace: "prod",
+      ipLookupMode: "pods",
+      mode: "hostname",
+      serviceName: "shop-headless",
+      clusterName: "east",
+      master: "kubernetes.default.svc",
+      serviceAccountPath: "/run/sa",
+      useCachedResources: true,
+      pollingInterval: 10_000,
+    };
+    const inSnakeCase = Object.fromEntries(
+      Object.entries(ours).map(([name, value]) => [snakeCase(name), value]),
+    );
+
+    for (const options of [libcluster, ours, inSnakeCase]) {
+      expect(readOptions("kubernetes", kubernetes.options, options)).toMatchObject(ours);
+      expect(() => kubernetes.from(options)).not.toThrow();
+    }
   });
 
   it.each([
