@@ -15,7 +15,7 @@ const ANSWER_MS = 1000;
 /** The other site chooses the names, and each one is polled on our nodes. Further names count as served. */
 const MAX_QUESTIONS = 2000;
 
-/** A bridge that lists this group also lists its patterns, and answers questions. */
+/** A bridge of 0.13.0 reads our patterns, and asks its questions, only if we list this group. */
 export const LISTS_PATTERNS: Term = bridgeGroup("patterns");
 
 export function nameGroup(kind: "asks" | "has" | "lacks", name: Atom): Term {

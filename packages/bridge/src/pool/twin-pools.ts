@@ -4,8 +4,7 @@
 //
 // Equal files do not prove that, because a cluster's name may stand for other nodes in each of them, and a
 // pool that waited for the wrong one would lose all broadcasts. So we ask each bridge of another pool whether
-// it reaches our receivers. Bridges are not connected to each other, so the node asks for us. A bridge of
-// 0.12.0 does not say what it forwards, and is never a twin.
+// it reaches our receivers. Bridges are not connected to each other, so the node asks for us.
 
 import { createHash } from "node:crypto";
 import { Atom, atom, type Term, Tuple, tuple } from "@isthmus/etf";

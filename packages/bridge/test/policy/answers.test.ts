@@ -88,7 +88,7 @@ describe("a function's failure", () => {
     );
   });
 
-  it("keeps no message from an older bridge", () => {
+  it("keeps no message that another bridge has let through", () => {
     expect(cross(exception("RuntimeError", "A secret"), { isFromBridge: true }).arrives).toBe(
       shown(exception("RuntimeError", "RuntimeError")),
     );

@@ -29,7 +29,6 @@ export type FlowState = (typeof FLOW_STATES)[number];
  * client adds these up to find out whether it lacks a bridge. Without a pool, both are 0.
  */
 export interface Senders {
-  /** `Infinity` for an older bridge that does not say, because it may have all of them. */
   readonly here: number;
   readonly elsewhere: number;
 }
@@ -49,14 +48,13 @@ export function sumOfSenders(counts: readonly Senders[]): Senders {
 
 /** The elements of a `flow` message that follow the PubSub's name. */
 export function writeFlowReport({ state, here, elsewhere }: FlowReport): Term[] {
-  return Number.isFinite(here) ? [atom(state), here, elsewhere] : [atom(state)];
+  return [atom(state), here, elsewhere];
 }
 
 /** The reverse of {@link writeFlowReport}. */
 export function readFlowReport([word, here, elsewhere]: readonly Term[]): FlowReport {
   const state = FLOW_STATES.find((known) => atom(known) === word) ?? "stopped";
-  if (isCount(here) && isCount(elsewhere)) return { state, here, elsewhere };
-  return { state, here: Number.POSITIVE_INFINITY, elsewhere: 0 };
+  return isCount(here) && isCount(elsewhere) ? { state, here, elsewhere } : { state, here: 0, elsewhere: 0 };
 }
 
 function isCount(term: Term | undefined): term is number {

@@ -2,11 +2,11 @@ import { parseTerm } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { readFlowReport, writeFlowReport } from "../../src/node/client-protocol.ts";
 
-const UNCOUNTED = { here: Number.POSITIVE_INFINITY, elsewhere: 0 };
+const UNCOUNTED = { here: 0, elsewhere: 0 };
 
 it.each([
   ["[flowing, 2, 0]", { state: "flowing", here: 2, elsewhere: 0 }],
-  ["[changing]", { state: "changing", ...UNCOUNTED }],
+  ["[changing, 0, 1]", { state: "changing", here: 0, elsewhere: 1 }],
 ])("the report %s is read, and passed on unchanged", (text, report) => {
   expect(readFlowReport(parseTerm(text))).toEqual(report);
   expect(writeFlowReport(report)).toEqual(parseTerm(text));

@@ -208,14 +208,10 @@ describe("a calling node that is locked out", SLOW, () => {
     expect(samples).toMatchObject([5, 6, 7].map((minute) => ({ minute, labels: { node: "shop2@shop" } })));
   });
 
-  it("does not page while a bridge of its pool reaches it, even a held or an older one", async () => {
+  it("does not page while a bridge of its pool reaches it, even a held one", async () => {
     const refused = await bridgeWith(refusing);
     const other = await bridgeWith(reaching);
-    const older = other.map(
-      (scrape) => new Map([...scrape].filter(([name]) => !name.includes("locked_out"))),
-    );
     expect(firedAlerts([refused, other])).toEqual([]);
-    expect(firedAlerts([refused, older])).toEqual([]);
     expect(firedAlerts([refused, await bridgeWith(reaching, { held: true })])).toEqual([
       "IsthmusRolloutHeld",
     ]);

@@ -8,14 +8,8 @@ import { changed, type Scene, startScene, unreachable } from "../status/scene.ts
 import { calling, failing, healthy, play, type Step } from "./play.ts";
 
 const CRITICAL = ["IsthmusFunctionDown", "IsthmusRouteUnserved", "IsthmusClusterAway"];
-const NEW_SERIES =
-  /^isthmus_(function_(outage|slowed|calls)|callers_stopped|connection_bad|connections_lost)/;
 
 const critical = (pool: readonly Recording[]) => firedAlerts(pool).filter((name) => CRITICAL.includes(name));
-const ofOlderRelease = (pool: readonly Recording[]): Recording[] =>
-  pool.map((scrapes) =>
-    scrapes.map((one) => new Map([...one].filter(([series]) => !NEW_SERIES.test(series)))),
-  );
 
 describe("an outage of ten minutes pages", { timeout: 120_000 }, () => {
   it.each([
@@ -64,10 +58,9 @@ describe("IsthmusCallsSlow", { timeout: 120_000 }, () => {
   const slowAt = (isSlow: (at: number) => boolean) =>
     calling((scene, at) => (isSlow(at) ? scene.takes(2000) : () => OK), 60_000);
 
-  it("leaves out a report that has always been slow at times, unless an older bridge cannot tell", async () => {
+  it("leaves out a report that has always been slow at times", async () => {
     const { recordings } = await play([slowAt((at) => at % 6 === 0)], 16);
     expect(firedAlerts(recordings)).toEqual([]);
-    expect(firedAlerts(ofOlderRelease(recordings))).toEqual(["IsthmusCallsSlow"]);
   });
 
   it("fires if the median exceeds a second, although the function has always been slow", async () => {
@@ -103,10 +96,9 @@ describe("a cluster that is away", { timeout: 120_000 }, () => {
     expect(firedAlerts(await recordingOf(unreachable("shop", STOPPED), 8))).toEqual(["IsthmusClusterAway"]);
   });
 
-  it("only warns if it only calls, is usually absent and has stopped, unless an older bridge cannot tell", async () => {
+  it("only warns if it only calls, is usually absent and has stopped", async () => {
     const recordings = await recordingOf(unreachable("shop", STOPPED), 1);
     expect(firedAlerts(recordings)).toEqual(["IsthmusCallersStopped"]);
-    expect(firedAlerts(ofOlderRelease(recordings))).toEqual(["IsthmusClusterAway"]);
   });
 
   it.each([

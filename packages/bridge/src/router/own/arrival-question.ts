@@ -2,8 +2,8 @@
 // the process's messages have arrived. Otherwise its next casts could overtake them.
 //
 // The question is the message `{arrived, Process, Service}` to the name `isthmus_barrier`, where the service
-// is a name or `{cluster, Id}`. The answer is `arrived`. A bridge that cannot tell stays silent, as those of
-// 0.12.0 do, and the helper then waits until the bridge has disconnected, for at most a second.
+// is a name or `{cluster, Id}`. The answer is `arrived`. A bridge that cannot tell stays silent, and the
+// helper then waits until the bridge has disconnected, for at most a second.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
