@@ -69,7 +69,7 @@ describe("a new number or string is sent as it is written", () => {
   it("in a map with atom keys", () => {
     const place = Object.assign(received({ lat: 52.5, lng: 13.4 }), { id: 7 });
     expect(sent(place)).toBe("%{lat: 52.5, lng: 13.4, id: 7}");
-    const totals = Object.assign(received({ net: struct("Decimal", "1.5") }), { zip: "01234" });
+    const totals = Object.assign(received({ net: struct("Decimal", "1.5"), count: 1 }), { zip: "01234" });
     expect(sent(totals)).toContain('zip: "01234"');
   });
 
@@ -89,9 +89,14 @@ it("stringKeys makes no atom of a string that was added to a received list's map
   expect(sent(stringKeys(list))).toContain('"note" => "typed by a user"');
 });
 
-it("stringKeys leaves structs, keyword lists and the elements of a received list as they are", () => {
+it("stringKeys leaves structs, keyword lists and the numbers of a received list as they are", () => {
   const money = struct("Money", { cents: 1, currency: atom("eur") });
-  for (const value of [money, received(money), keyword({ limit: 10 }), received([atom("admin"), float(1)])])
+  for (const value of [
+    money,
+    received(money),
+    keyword({ limit: 10 }),
+    received([struct("Decimal", "1"), float(1)]),
+  ])
     expect(sent(stringKeys({ value }))).toBe(`%{"value" => ${sent(value)}}`);
 
   expect(sent(stringKeys(JSON.parse('{"__struct__": "Money"}')))).toBe('%{"__struct__" => "Money"}');

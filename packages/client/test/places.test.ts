@@ -226,7 +226,7 @@ it("a new key takes the type of the map's other keys, or is refused", () => {
     "c: The type of this new key is ambiguous, because the map's other keys have the types integer and text",
   );
   const roles = received({ ada: atom("admin"), bob: atom("guest") });
-  expect(sent(Object.assign(roles, { eve: "guest" }))).toBe('%{ada: :admin, bob: :guest, eve: "guest"}');
+  expect(() => sent(Object.assign(roles, { eve: "guest" }))).toThrow("eve: The type of this new string");
 });
 
 it("like() takes missing fields from the model's current state", () => {

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.temporal" />
 import { expect, expectTypeOf, it } from "vitest";
 import {
   type AtomOf,
@@ -11,9 +12,11 @@ import {
   type StringKeysOf,
   serve,
   stringKeys,
+  type TemporalOf,
   type TupleOf,
   tuple,
   type WorkerRequest,
+  zoned,
 } from "../src/index.ts";
 
 interface Shop {
@@ -51,6 +54,9 @@ export async function typed(shop: Client<Shop>): Promise<void> {
   // @ts-expect-error an argument of another type
   await orders.call("get", "42");
 }
+
+expectTypeOf(zoned).returns.toEqualTypeOf<Temporal.ZonedDateTime>();
+expectTypeOf<Temporal.PlainDate>().toExtend<TemporalOf<"PlainDate">>();
 
 /** This code is type-checked but never run. */
 export async function untyped(shop: Client): Promise<void> {

@@ -78,17 +78,15 @@ function describe(value: unknown): string {
   return `{${sorted(entries.map(([name, part]) => `${isMap ? describe(name) : `:${hex(name)}`}=${describe(part)}`))}}`;
 }
 
-/** Whether JSON cannot hold a value. */
-function isLossy(value: unknown): boolean {
-  let found = false;
-  JSON.stringify([value], (_, part) => {
+/** The JSON of a value, or undefined if JSON cannot hold it. */
+function exactJson(value: unknown): string | undefined {
+  let isLossy = false;
+  const text = JSON.stringify([value], (_, part) => {
     const isEmptied = [Map, Set, Error, Promise, WithGetter].some((kind) => part instanceof kind);
-    const isLost =
-      isEmptied || typeof part === "bigint" || (typeof part === "number" && Math.abs(part) >= 2 ** 53);
-    found ||= isLost;
-    return isLost ? null : part;
+    isLossy ||= isEmptied || (typeof part === "number" && Math.abs(part) >= 2 ** 53 && Math.abs(part) < 1e21);
+    return typeof part === "bigint" ? JSON.rawJSON(`${part}`) : part;
   });
-  return found;
+  return isLossy ? undefined : text;
 }
 
 const RUNS = { seed: 1, numRuns: 400 };
@@ -113,8 +111,8 @@ it("with json: true, a result arrives as its JSON, and fails exactly if that has
     fc.property(results, async (value) => {
       result = value;
       const [outcome, got] = await shop.call("Results", "json", []);
-      expect(outcome).toBe(isLossy(value) ? "error" : "ok");
-      if (outcome === "ok") expect(got).toBe(JSON.stringify([value]));
+      expect(outcome).toBe(exactJson(value) === undefined ? "error" : "ok");
+      if (outcome === "ok") expect(got).toBe(exactJson(value));
     }),
     RUNS,
   );

@@ -2,8 +2,8 @@ import { allocate } from "#platform";
 
 /**
  * Copies one or more ranges of bytes into memory that holds nothing else. Make every copy that may be kept
- * with it. `Buffer.from` and `Buffer.concat` use Node's shared pool, where a copy of 16 bytes keeps a block of
- * 64 KiB alive.
+ * with it. `Buffer.from` and `Buffer.concat` use Node's shared pool, where a copy of 16 bytes keeps a block
+ * of 64 KiB alive.
  */
 export function ownCopy(...parts: readonly Uint8Array[]): Buffer {
   let length = 0;

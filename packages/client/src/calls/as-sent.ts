@@ -1,8 +1,9 @@
 // The result of `stringKeys` keeps the type of its argument, so that programs can go on using it as that. It
 // is sent as a Map, though, and these types let a call compare that Map with the spec.
 
-import type { KeywordOf, TupleOf, Unconverted } from "../values/make.ts";
+import type { KeywordOf, TupleOf } from "../values/make.ts";
 import type { IsMadeEmpty, Made, MadeBy } from "../values/marks.ts";
+import type { Unconverted } from "../values/string-keys.ts";
 
 /** Recursive types would otherwise exceed the compiler's limit. */
 export type MaxDepth = 8;

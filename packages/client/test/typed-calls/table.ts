@@ -48,9 +48,14 @@ export const TYPES = `
 
 /** What the arguments can use. It also has the stubs, annotations and wrappers that must keep compiling. */
 export const PRELUDE = `
-import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, type ResultOf, stringKeys, struct, tuple } from "@isthmus/client";
+import { type ArgumentsOf, atom, charlist, type Client, float, type KeywordOf, keyword, like, type NamesOf, type ResultOf, stringKeys, struct, type TemporalOf, tuple } from "@isthmus/client";
 import type { Modules, Shop, ShopAddressInput, ShopFilter, ShopFilterInput, ShopParams, ShopSort } from "./shop.js";
 declare const shop: Client<Modules>;
+
+// TypeScript 5 has no library for Temporal.
+const { Now } = (globalThis as any).Temporal;
+const [instant, zoned, day]: [TemporalOf<"Instant">, TemporalOf<"ZonedDateTime">, TemporalOf<"PlainDate">] =
+  [Now.instant(), Now.zonedDateTimeISO("Europe/Berlin"), Now.plainDateISO()];
 
 const saved = await shop.call("Shop", "saved", []);
 const annotated: ShopFilter = saved.filter;
@@ -339,7 +344,12 @@ export const TABLE: readonly Row[] = [
   { spec: "float", right: ["1.5", "float(1)"], wrong: ["1n"], uncaught: ["1"] },
   { spec: "timeout", right: ["5", 'atom("infinity")'], wrong: ['"infinity"'] },
   { spec: "[integer, ...]", right: ["[1]"], wrong: ['["1"]'], uncaught: ["[]", "tuple(1)"] },
-  { spec: "DateTime.t()", right: ["new Date()"], wrong: ['"2027-01-31T12:00:00Z"'] },
+  {
+    spec: "DateTime.t()",
+    right: ["new Date()", "instant", "zoned", 'struct("DateTime", zoned)'],
+    wrong: ['"2027-01-31T12:00:00Z"', "day"],
+  },
+  { spec: "Date.t()", right: ["day", 'struct("Date", day)'], wrong: ["instant"] },
   {
     spec: "MapSet.t(status)",
     right: ['new Set([atom("open")])'],
