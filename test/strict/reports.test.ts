@@ -111,8 +111,8 @@ ${route("Billing.Api.*")}${more}
         await logged(`** (RuntimeError) card processor refused merchant secret${how}`);
         answers.push(await call("toss", `"secret${how}"`, how));
         await logged(`{:nocatch, "secret${how}"}`);
-        answers.push(await call("leave", `{:bad_input, "secret${how}"}`, how));
-        await logged(`{:exit, {:bad_input, "secret${how}"}}`);
+        answers.push(await call("leave", `{:bad_return_value, "secret${how}"}`, how));
+        await logged(`{:exit, {:bad_return_value, "secret${how}"}}`);
 
         await call("leave", ":closed", how);
         await call("echo", "{:badrpc, {:EXIT, {:forged, []}}}", how);

@@ -21,8 +21,12 @@ export function destinationOf(open: OpenWire): Destination | undefined {
   return destinations.get(open);
 }
 
-export function webSocketDestination(url: URL): Destination {
-  return { hosts: [hostOf(url)], isEncrypted: url.protocol === "wss:" };
+/** A proxy counts too, because everything crosses the network on its way there. */
+export function webSocketDestination(url: URL, proxy: URL | undefined): Destination {
+  return {
+    hosts: (proxy === undefined ? [url] : [url, proxy]).map(hostOf),
+    isEncrypted: url.protocol === "wss:",
+  };
 }
 
 /** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */

@@ -30,6 +30,7 @@ export function isPlainModule(name: string): boolean {
 export function riskOfAtom(name: string): string | undefined {
   if (name === "__struct__") return "can turn a map that your code builds into a struct";
   if (name === "error_info") return "can make a stack trace name a function";
+  if (name === "safe") return "lets a value pose as HTML, which Phoenix puts into a page without escaping it";
   if (name === "file")
     return "is the name of a module, and also lets a value pose as a stack trace that forges lines in your log";
 

@@ -77,6 +77,9 @@ describe("the reason of a crash", () => {
     ["{shutdown, {score, alice, 3, 5}}", "shutdown"],
     ["{shutdown, {won, alice, [bob]}}", "shutdown"],
     ["{badge_expired, 7}", "badge_expired"],
+    ["{bad_request, [{email, blank}]}", "bad_request"],
+    ["{badrpc, nodedown}", "badrpc"],
+    ["{upstream, ledger, {badrpc, nodedown}}", "upstream"],
   ])("is not seen in %s, unless a cluster is untrusted", (text, kind) => {
     expect(cleaned(termOf(text))).toEqual(written(termOf(text)));
     expect(cleaned(termOf(text), true)).toEqual(written(tuple(atom(kind), [])));
@@ -103,9 +106,12 @@ describe("the reason of a crash", () => {
     "{shutdown, {gen_server2, call, [vault, {open, secret}, infinity]}}",
     "{shutdown, {failed_to_start_child, vault, {bad_return_value, secret}}}",
     "{shutdown, {bad_call, secret}}",
+    "{upstream, ledger, {badrpc, {'EXIT', {{badmatch, secret}, []}}}}",
+    "{bad_request, [{vault, open, [secret], []}]}",
+    "{oops, [{vault, open, 1000, [secret]}]}",
     "{shutdown, {badmatch, secret}}",
     "{error, [{bad_return_from_init, secret}]}",
-    ..."bad_card bad_info badmatch badarg badrecord badstruct badbool badcall badrpc"
+    ..."bad_action bad_info badmatch badarg badrecord badstruct badbool badcall"
       .split(" ")
       .map((tag) => `{${tag}, secret}`),
   ])("is seen in %s", (text) => {

@@ -43,10 +43,10 @@ function within(term: Term): Term[] {
 }
 
 /** Whether a term is `{Module, Function, ArityOrArguments, _}`. */
-function startsLikeEntry(term: Term): term is Tuple {
+function startsLikeEntry(term: Term, maxArity = 255): term is Tuple {
   if (!(term instanceof Tuple) || term.size !== 4) return false;
   const [module, name, arity] = term.elements;
-  const isArity = Array.isArray(arity) || (typeof arity === "number" && arity < 256);
+  const isArity = Array.isArray(arity) || (["number", "bigint"].includes(typeof arity) && arity <= maxArity);
   return module instanceof Atom && name instanceof Atom && isArity;
 }
 
@@ -76,7 +76,7 @@ async function check(
     const risky = within(term).filter(mayNameCode);
     const arrived = await cross(term);
     if (arrived === undefined) expect(risky, shown(term)).not.toEqual([]);
-    else if (!risky.some(startsLikeEntry) && !isCrash(term)) {
+    else if (!risky.some((one) => startsLikeEntry(one)) && !isCrash(term)) {
       expect(shown(arrived)).toBe(withoutFuns(shown(term)));
       unchanged++;
     }
@@ -146,7 +146,7 @@ it("as an exit reason", async () => {
     fc.tuple(word, scalar).map((parts) => tuple(...parts)),
   );
   const hasEntry = (term: Term) =>
-    within(term).some((part) => startsLikeEntry(part) && Array.isArray(part.elements[3]));
+    within(term).some((part) => startsLikeEntry(part, Infinity) && Array.isArray(part.elements[3]));
 
   const exit = async (term: Term): Promise<Term | undefined> => {
     const server = two.billing1.serve("orders", { call: () => 0 });

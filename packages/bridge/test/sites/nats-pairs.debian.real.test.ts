@@ -36,10 +36,10 @@ it("NATS permissions are granted and revoked per pair of clusters: one pair fail
     clusters: {
       billing: billing.options,
       stock: stock.options,
-      "shop of billing": { site: "north", as: "shop", joins: "billing" },
-      "shop of stock": { site: "north", as: "shop", joins: "stock" },
+      shop_of_billing: { site: "north", as: "shop", joins: "billing" },
+      shop_of_stock: { site: "north", as: "shop", joins: "stock" },
     },
-    routes: [...bothWays(billing, "shop of billing"), ...bothWays(stock, "shop of stock")],
+    routes: [...bothWays(billing, "shop_of_billing"), ...bothWays(stock, "shop_of_stock")],
     trunk: { site: "south", nats: as("south"), sites: { north: { secret } } },
   });
   const dialer = natsDialer({ ...as("north"), site: "north", peer: "south" });

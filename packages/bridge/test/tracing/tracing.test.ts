@@ -1,4 +1,4 @@
-import { atom, type Term, type Tuple, tuple } from "@isthmus/etf";
+import { atom, parseTerm, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { checkOptions } from "../../src/index.ts";
@@ -46,6 +46,14 @@ it("gives a caller its own token back, whatever token the answer carries", async
   expect(await exchange(open, 7)).toEqual({ seen: 7, back: 7, serial: 2 });
   await open.clusters.bridge.reload({ routes: ROUTES, policy: TRACED, tracing: { sample: 1 } });
   expect(await exchange(open, undefined, 8)).toMatchObject({ seen: expect.anything(), back: undefined });
+});
+
+it("drops a token whose label is not plain data", async () => {
+  await using two = await startTwoClusters({ routes: ROUTES, policy: TRACED });
+  for (const sent of ["fun os:cmd/1", "[#{'__struct__' => 'Elixir.File.Stream'}]"].map((text) =>
+    parseTerm(text),
+  ))
+    expect(await exchange(two, sent)).toMatchObject({ seen: undefined, back: sent });
 });
 
 it("records a span for a call whose rule does not allow tokens, and sends no token to any node", async () => {
