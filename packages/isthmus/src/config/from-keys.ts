@@ -1,6 +1,6 @@
 // Derives the schemas of a file from the bridge's tables of keys. A file writes the keys in snake case, and
 // needs no brackets around a single item. It may give a number or a flag as a string, as a variable does.
-import type { KEYS } from "@isthmus/bridge/internal";
+import type { Key, Table, TableShape } from "@isthmus/bridge/internal";
 import { about, flag, oneOf, type Schema, snakeCase, textOf, whole } from "@isthmus/strategies/internal";
 import { type OptionShape, plainNodeName } from "@isthmus/wire/internal";
 import * as v from "valibot";
@@ -15,11 +15,11 @@ type Entry<Value> = undefined extends Value
   : Schema<Value>;
 
 type Entries<Options> = {
-  [Name in keyof KEYS.Table<Options> as SnakeCase<Name>]: Entry<Options[Name]>;
+  [Name in keyof Table<Options> as SnakeCase<Name>]: Entry<Options[Name]>;
 };
 
 /** The schema of one key, with its description. @param written replaces the schema that its shape implies */
-export function keySchema<Value>(key: KEYS.Key, written = valueSchema(key.shape)): Entry<Value> {
+export function keySchema<Value>(key: Key, written = valueSchema(key.shape)): Entry<Value> {
   const byDefault = key.default === undefined ? key.otherwise : `\`${key.default}\``;
   const description = byDefault === undefined ? key.about : `${key.about} Default: ${byDefault}.`;
   // The bridge applies the default. If the schema did, every key would look as if the user had written it.
@@ -28,8 +28,8 @@ export function keySchema<Value>(key: KEYS.Key, written = valueSchema(key.shape)
 }
 
 /** The entries for a map that has other keys too. They keep their names in snake case. */
-export function entriesOf<Options>(table: KEYS.Table<Options>): Entries<Options> {
-  const entries = Object.entries<KEYS.Key>(table).map(([name, key]) => [snakeCase(name), keySchema(key)]);
+export function entriesOf<Options>(table: Table<Options>): Entries<Options> {
+  const entries = Object.entries<Key>(table).map(([name, key]) => [snakeCase(name), keySchema(key)]);
   return Object.fromEntries(entries);
 }
 
@@ -39,7 +39,7 @@ export function entriesOf<Options>(table: KEYS.Table<Options>): Entries<Options>
  * @param shorthands the entries that only a file has, by the key that they stand for
  */
 export function mapFrom<Options>(
-  table: KEYS.TableShape["table"],
+  table: TableShape["table"],
   own: v.ObjectEntries = {},
   shorthands: Readonly<Record<string, v.ObjectEntries>> = {},
 ): Schema<Options> {
@@ -57,7 +57,7 @@ export function mapFrom<Options>(
 }
 
 /** The schema of a value as a file writes it. */
-export function valueSchema(shape: OptionShape | KEYS.TableShape): v.GenericSchema {
+export function valueSchema(shape: OptionShape | TableShape): v.GenericSchema {
   if (shape === "flag") return flag;
   if (typeof shape === "object") {
     if ("table" in shape) return mapFrom(shape.table);
