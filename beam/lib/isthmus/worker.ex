@@ -156,8 +156,8 @@ defmodule Isthmus.Worker do
     * `json: true` sends the arguments and the reply as JSON. Use it for rendering, because fields that a struct hides
       from its JSON encoder then stay hidden. Replies have string keys. A reply that consists of bytes, such as a
       `Buffer`, arrives as a binary. Bytes inside an object or array arrive as `JSON.stringify` writes them, as numbers.
-      The call fails if the reply holds an integer beyond 2^53, or a nested `Map`, `Set` or other instance that JSON
-      would leave empty.
+      An integer beyond 2^53 is a `bigint` in Node.js. The call fails if the reply
+      holds a `number` that may have been rounded, or a `Map`, `Set` or other instance that JSON would leave empty.
     * `json: false` sends structs with all their fields. Without `:json`, a request that holds a struct other than a
       date, a time, a decimal or a set raises an `ArgumentError`.
     * `:json_library` is the module that encodes and decodes. The default is Phoenix's, else `JSON`, else `Jason`.

@@ -29,20 +29,18 @@ it.each([
   await expect.poll(() => answers).toEqual([ARRIVED]);
 });
 
-it("there is no answer without a route, or about another node's process", async () => {
+it("the answer comes at once without a route, and never about another node's process", async () => {
   await using two = await startTwoClusters();
   const own = two.shop1.spawn().pid;
   const foreign = two.clusters.node("shop2").spawn().pid;
-  const ignored = [ask(two, own, atom("nobody")), ask(two, own, [1]), ask(two, foreign, atom("orders"))];
+  const others = [ask(two, own, atom("nobody")), ask(two, own, [1]), ask(two, foreign, atom("orders"))];
   const answers = ask(two, own, atom("orders"));
   await expect.poll(() => answers).toEqual([ARRIVED]);
-  expect(ignored).toEqual([[], [], []]);
+  expect(others).toEqual([[ARRIVED], [ARRIVED], []]);
 });
 
-it("an untrusted cluster gets no answer", async () => {
+it("an untrusted cluster is answered without a question to the node", async () => {
   await using two = await startTwoClusters({ untrusted: { shop: {} } });
   const answers = ask(two, two.shop1.spawn().pid, atom("orders"));
-  await two.settled();
-  await two.settled();
-  expect(answers).toEqual([]);
+  await expect.poll(() => answers).toEqual([ARRIVED]);
 });

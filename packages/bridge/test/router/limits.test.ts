@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
+import { MemoryAccount } from "../../src/router/flow/queue-memory.ts";
 import { BroadcastBudget, BroadcastLimit } from "../../src/router/limits/broadcast-limit.ts";
 import { LIMITS } from "../../src/router/limits/cluster-limits.ts";
 import { MessageLimit } from "../../src/router/limits/message-limit.ts";
@@ -63,7 +64,7 @@ it("gives the broadcasts for each site a budget, and reports the fullest one", (
   const [slow, other] = [new BroadcastBudget(limit), new BroadcastBudget(limit)];
   slow.take(600);
   other.take(100);
-  expect([other.refusal(600, "PubSub", "north"), limit.usage]).toEqual([undefined, 0.6]);
+  expect([other.refusal(600, "PubSub", "north", new MemoryAccount()), limit.usage]).toEqual([undefined, 0.6]);
   expect([slow.refusal(600, "PubSub", "south")?.code, limit.usage]).toEqual(["BROADCAST_LIMIT", 1]);
   slow.release(600);
   expect([limit.usage, slow.refusal(5000, "PubSub", "south")]).toEqual([0.1, undefined]);

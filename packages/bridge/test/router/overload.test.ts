@@ -72,7 +72,7 @@ describe("small waiting messages", () => {
     for (let i = 0; i < 2500; i++) two.shop1.spawn().send(SINK, i);
     await two.read();
     expect(two.logged("signal dropped")).toMatchObject([{ node: two.shop1.name }]);
-    expect(queueMemory.freeBytes).toBeGreaterThan(0);
+    expect(queueMemory.bytes).toBeLessThan(queueMemory.maxBytes);
 
     two.clusters.node("shop2").send(SINK, atom("light"));
     two.reader.resume();

@@ -3,6 +3,7 @@ import { expect, it, vi } from "vitest";
 import type { Delivery } from "../../src/router/delivery.ts";
 import { BroadcastBudget, BroadcastLimit } from "../../src/router/limits/broadcast-limit.ts";
 import { Messages } from "../../src/router/messages/messages.ts";
+import { accounts } from "./accounts.ts";
 import { failure, startWithOpenPids } from "./two-clusters.ts";
 
 it.each([
@@ -21,8 +22,8 @@ it("reports and counts a broadcast for which a slow site has no room", () => {
   const [overLimit, counts] = [vi.fn(), { dropped: 0 }];
   const path = new Messages({ failed: { overLimit } }, undefined);
   const broadcastBudget = new BroadcastBudget(new BroadcastLimit());
-  const to = { isRemote: true, mirrors: new Map(), node: { connection: () => undefined } };
-  const direction = { to, broadcastBudget, broadcasts: { counts: () => counts } };
+  const to = { ...accounts().to, isRemote: true, mirrors: new Map(), node: { connection: () => undefined } };
+  const direction = { ...accounts(), to, broadcastBudget, broadcasts: { counts: () => counts } };
   const delivery = {
     direction,
     signal: { size: 100 },

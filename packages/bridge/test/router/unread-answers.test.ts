@@ -24,8 +24,12 @@ async function start(kind: "function" | "server", answer: Term = LARGE) {
       .traffic.find((one) => one.name === name)!;
     return { successful, unsuccessful, abandoned };
   };
-  const server = stateOf(two.clusters.bridge.node("billing").connection(atom(two.billing1.name))!);
-  return Object.assign(two, { call, counts, server, reader: two.shop1.connection(atom(BRIDGE))! });
+  const inFlight = () =>
+    two.clusters.bridge
+      .status()
+      .targets.flatMap(({ nodes }) => nodes)
+      .reduce((sum, node) => sum + node.inFlight, 0);
+  return Object.assign(two, { call, counts, inFlight, reader: two.shop1.connection(atom(BRIDGE))! });
 }
 
 describe.each(["function", "server"] as const)("the large answers of a %s", (kind) => {
@@ -42,7 +46,7 @@ describe.each(["function", "server"] as const)("the large answers of a %s", (kin
     two.reader.resume();
     await Promise.all(calls);
     await expect.poll(two.counts).toEqual({ successful: 10, unsuccessful: 0, abandoned: 0 });
-    expect(two.server.servedCalls).toBe(0);
+    expect(two.inFlight()).toBe(0);
   });
 
   it("count as abandoned if the caller gives up while they are on their way", async () => {
@@ -82,9 +86,7 @@ it("a result that waits and is then dropped never counts as a success", async ()
   const calls = Array.from({ length: 10 }, () => two.call().catch(() => undefined));
   await expect
     .poll(
-      () =>
-        two.server.servedCalls === 0 &&
-        two.clusters.bridge.status().traffic.some((one) => one.messages === 10),
+      () => two.inFlight() === 0 && two.clusters.bridge.status().traffic.some((one) => one.messages === 10),
     )
     .toBe(true);
 

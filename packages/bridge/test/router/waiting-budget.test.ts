@@ -1,6 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
+import { MemoryAccount } from "../../src/router/flow/queue-memory.ts";
 import { WaitingBudget } from "../../src/router/limits/waiting-budget.ts";
 
 const LIMIT = 2_000_000;
@@ -12,7 +13,7 @@ function start() {
   const taken: (() => void)[] = [];
   /** @returns false if the message may not be queued */
   const send = (source: Connection, bytes: number): boolean => {
-    if (!room.accepts(source, bytes)) return false;
+    if (!room.accepts(source, bytes, new MemoryAccount())) return false;
     const signal = { source, sender: undefined, bytes };
     const chargedBytes = room.take(bytes, signal);
     taken.push(() => room.release(chargedBytes, signal));

@@ -11,9 +11,8 @@ const SITE_SLOW_WINDOWS = 3;
 /** With this decay in each tick, `#recentBytes` covers about ten ticks, or one window of a node. */
 const DECAY = 0.9;
 /**
- * A receiver that has taken nothing for this long has stopped reading. The kernel accepts data in large
- * steps, which on a slow line are a second or two apart. This leaves a call half of its default timeout. The
- * ticks keep a stall of the bridge from counting.
+ * A receiver that has taken nothing and answered no mark (`read-marks.ts`) for this long has stopped reading.
+ * This leaves a call half of its default timeout. The ticks keep a stall of the bridge from counting.
  */
 const STOPPED = { ms: 2500, ticks: 20 };
 
@@ -34,6 +33,7 @@ export class Pace {
   readonly #isSite: boolean;
   #recentBytes: number;
   #sentAtLastTick: number;
+  #marksAtLastTick = 0;
   #slowWindowsAllowed = 0;
   /** For how many ticks the receiver has taken nothing, and when the first of them was. */
   #stillTicks = 0;
@@ -60,9 +60,11 @@ export class Pace {
     return Math.min(MAX_BACKLOG_BYTES / 16, Math.max(THRESHOLDS.shareBytes, recent / 2));
   }
 
-  tick(now: number): void {
+  /** @param marks how many marks the receiver has answered so far */
+  tick(now: number, marks = 0): void {
     const { sent, unsent } = this.#connection;
-    const isStill = unsent > 0 && sent === this.#sentAtLastTick;
+    const isStill = unsent > 0 && sent === this.#sentAtLastTick && marks === this.#marksAtLastTick;
+    this.#marksAtLastTick = marks;
     this.#stillTicks = isStill ? this.#stillTicks + 1 : 0;
     if (this.#stillTicks === 1) this.#stillSince = now;
     this.isReading = this.#stillTicks < STOPPED.ticks || now - this.#stillSince < STOPPED.ms;

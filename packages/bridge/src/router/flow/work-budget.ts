@@ -1,8 +1,12 @@
 import type { Connection } from "@isthmus/core";
 import { stateOf } from "../state-of.ts";
 import { Accounts } from "./payer.ts";
+import type { MemoryAccount } from "./queue-memory.ts";
 import type { Budget, QueuedSignal } from "./task.ts";
 import { THRESHOLDS } from "./thresholds.ts";
+
+/** A connection is also paused when it has queued this part of the memory that is left. */
+const OF_FREE_MEMORY = 1 / 4;
 
 /**
  * The budget of a queue that waits only for the bridge's own work. It refuses nothing. Instead, it pauses a
@@ -11,10 +15,15 @@ import { THRESHOLDS } from "./thresholds.ts";
 export class WorkBudget implements Budget {
   readonly #taskCounts = new Accounts<Connection>();
   readonly #paused = new Set<Connection>();
+  readonly #memory: MemoryAccount;
+
+  constructor(memory: MemoryAccount) {
+    this.#memory = memory;
+  }
 
   take(bytes: number, { source, backpressureBytes = THRESHOLDS.queuedBytes }: QueuedSignal): number {
     const state = stateOf(source);
-    const isFull = state.queuedBytes > backpressureBytes;
+    const isFull = state.queuedBytes > Math.min(backpressureBytes, this.#memory.freeBytes * OF_FREE_MEMORY);
     state.queuedBytes += bytes;
     this.#taskCounts.add(source, 1);
 

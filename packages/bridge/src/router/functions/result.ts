@@ -13,6 +13,7 @@ import type { ReasonWatcher } from "../relations/exit-reason.ts";
 import { noteDown } from "../relations/monitors.ts";
 import type { ClusterMonitor } from "../relations/relation.ts";
 import { stateOf } from "../state-of.ts";
+import { cleanEnding } from "./stream-endings.ts";
 
 /** Handles the DOWN of the process that has run a call's function. */
 export function forwardResult(
@@ -22,6 +23,13 @@ export function forwardResult(
   down: Signal,
 ): void {
   const { direction, source, target, key } = monitor;
+  const clean = call.streamAlias && cleanEnding(monitor, down);
+  if (clean !== undefined) {
+    call.leave();
+    forwardExit(context, monitor, target, down, undefined, clean);
+    return;
+  }
+
   const ending = call.isOpen ? outcomeOfDown(down, true) : "exit";
   // The boundary turns a throw into an error, so it is no way to return a result there.
   const outcome = ending === "throw" && !direction.policy.trusted ? "error" : ending;

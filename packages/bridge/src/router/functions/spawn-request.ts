@@ -2,7 +2,6 @@
 
 import type { Connection } from "@isthmus/core";
 import { type Signal, TermBody } from "@isthmus/core/channel";
-import { STREAM_PROTOCOL } from "@isthmus/core/internal";
 import { type Atom, atom, type Pid, type Reference, type Term, TermReader, Tuple } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/internal";
 import { OPERATION } from "../../policy/operation.ts";
@@ -103,7 +102,7 @@ function openStream(request: FunctionRequest, call: Call, monitor: Reference): O
   const alias = call.streamAlias && freeAlias(request, call.streamAlias);
   if (alias === undefined) return undefined;
 
-  const stream = { call, monitor, server: undefined, credit: STREAM_PROTOCOL.windowBatches };
+  const stream = { call, monitor, server: undefined, credit: 0 };
   request.direction.openCalls.addStream(alias, stream);
   return stream;
 }

@@ -1,5 +1,5 @@
 import { type BridgeLimits, DEFAULT_BRIDGE_LIMITS } from "../../plan/options.ts";
-import { queueMemory } from "../flow/queue-memory.ts";
+import type { MemoryAccount } from "../flow/queue-memory.ts";
 import type { Budget } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
@@ -41,9 +41,9 @@ export class BroadcastBudget implements Budget {
   }
 
   /** Checks that one more broadcast may wait. If nothing else is waiting, any size is accepted. */
-  refusal(size: number, pubSub: string, cluster: string): Refusal | undefined {
+  refusal(size: number, pubSub: string, cluster: string, memory: MemoryAccount): Refusal | undefined {
     const isOverLimit = this.#bytes + size > this.#limit.max;
-    this.#hasRefused = !this.isEmpty && (isOverLimit || !queueMemory.hasRoom(size));
+    this.#hasRefused = !this.isEmpty && (isOverLimit || !memory.hasRoom(size));
     if (!this.#hasRefused) return undefined;
 
     const remedy = isOverLimit ? "raise max_broadcast_bytes" : "give the bridge more memory";

@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
-import { queueMemory } from "../flow/queue-memory.ts";
+import { type MemoryAccount, queueMemory } from "../flow/queue-memory.ts";
 import type { Budget, QueuedSignal } from "../flow/task.ts";
 import type { Limit, Refusal } from "./limit.ts";
 
@@ -44,12 +44,12 @@ export class WaitingBudget implements Limit, Budget {
   }
 
   /** Whether a signal of this size may be queued. If nothing else is waiting, any size is accepted. */
-  accepts(source: Connection, size: number): boolean {
+  accepts(source: Connection, size: number, memory: MemoryAccount): boolean {
     const limit = this.#max;
     const own = (this.#bySource.get(source) ?? 0) + size;
     const free = limit - this.#bytes;
     if (this.#bytes === 0 || own <= limit / OWN_SHARE) return true;
-    return size <= free && own <= free * SHARE && queueMemory.hasRoom(size);
+    return size <= free && own <= free * SHARE && memory.hasRoom(size);
   }
 
   take(bytes: number, { source }: QueuedSignal): number {

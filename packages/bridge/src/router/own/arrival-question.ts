@@ -2,8 +2,10 @@
 // the process's messages have arrived. Otherwise its next casts could overtake them.
 //
 // The question is the message `{arrived, Process, Service}` to the name `isthmus_barrier`, where the service
-// is a name or `{cluster, Id}`. The answer is `arrived`. A bridge that cannot tell stays silent, and the
-// helper then waits until the bridge has disconnected, for at most a second.
+// is a name or `{cluster, Id}`. The answer is `arrived`. It also comes, without waiting for any node, if the bridge cannot
+// find out, because the caller would otherwise stall. The exception is a server at another site, where
+// messages can be on their way for long. The helper then waits until the bridge has disconnected, for at most
+// a second.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
@@ -41,11 +43,7 @@ export class ArrivalQuestions {
     if (label !== ARRIVED || !(process instanceof Pid) || !belongsTo(source, process)) return false;
 
     const open = this.#open.get(source) ?? 0;
-    const served = open < MAX_OPEN ? this.#serving(service!) : [];
-    // An untrusted cluster must not make us send anything that its routes do not allow.
-    const isTrusted = ({ nodes }: Served): boolean =>
-      this.#cluster.direction(nodes.cluster).policy.untrusted === undefined;
-    if (served.length > 0 && served.every(isTrusted)) void this.#answer(source, from, process, served);
+    if (open < MAX_OPEN) void this.#answer(source, from, process, this.#serving(service!));
     return true;
   }
 
@@ -76,7 +74,7 @@ function readThree(reader: { term(): Term }, size: number): Term[] | undefined {
   return size === 3 ? [reader.term(), reader.term(), reader.term()] : undefined;
 }
 
-/** Waits until a node has all that a process has sent to it so far. @returns false if we cannot tell */
+/** Waits until a node has all that a process has sent to it so far. @returns false to stay silent */
 async function hasArrived(
   source: Connection,
   process: Pid,
@@ -91,11 +89,14 @@ async function hasArrived(
     direction.queues.post(node, { source, sender: process, bytes: 0, step });
   });
 
-  const { to } = direction;
+  // An untrusted cluster must not make us send anything that its routes do not allow.
+  const { to, policy } = direction;
+  if (policy.untrusted !== undefined) return true;
+
   const senders = new Set([to.node, egressOf(direction, source, process)]);
   const connections = [...senders].flatMap((own) => own.connection(node) ?? []);
   // Another bridge confirms only that it has read the messages.
-  if (connections.some(({ isBeam, peerIsBridge }) => !isBeam || peerIsBridge)) return false;
+  if (connections.some(({ peerIsBridge }) => peerIsBridge)) return false;
 
   await Promise.all(connections.map((connection) => to.confirmed(connection)));
   return true;
