@@ -99,6 +99,17 @@ it("so do reloads that rename the pool", async () => {
   expect(await shop.eval(CARRIERS)).toBe(names("a"));
 });
 
+it("a lone bridge refuses a reload that renames its pool, and goes on forwarding", async () => {
+  const billing = await subscriber();
+  const lone = await inPool("blue", "a");
+  await eventually(shop, CARRIERS, names("a"));
+
+  await eachOnce(shop, billing, async () => {
+    await expect(lone.reload({ groups, pool: { name: "green" } })).rejects.toThrow("Start a second bridge");
+  });
+  expect(lone.status().pool.name).toBe("blue");
+});
+
 it("callers notice nothing when all bridges are renamed at once", async () => {
   const billing = await subscriber();
   await billing.eval("pool_load:serve()");

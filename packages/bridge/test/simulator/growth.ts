@@ -94,9 +94,6 @@ function forgetRecords({ history, workers }: World, servers: number): void {
 /** Says how much the heap has grown in `hours`, after as many rounds again to warm up, or six at most. */
 export async function measureGrowth(world: World, hours: number): Promise<string> {
   const { history, workers } = world;
-  // One small buffer keeps a whole slab of Node's pool alive. Newer releases use 64 KiB, and three of those
-  // would look like a leak.
-  Buffer.poolSize = 8 * 1024;
   await world.start();
   const servers = workers.length;
   const heapAfter = async (rounds: number): Promise<Map<string, number>> => {

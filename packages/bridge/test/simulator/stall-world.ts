@@ -2,7 +2,8 @@
 // promises to those of `pool-world.ts`:
 //
 // - With a drain of ten seconds, a calling node's pause of up to four fails no call.
-// - A bridge that has begun to stop never evicts the last one that serves. Any other eviction still happens.
+// - A bridge that has begun to stop never evicts the last one that serves. Nor does one whose partner at
+//   the other site has gone. Any other eviction still happens.
 // - A clean stop is never reported as a loss, and one slow node among several does not hide a crash.
 import { DEFAULT_BRIDGE_LIMITS, MAX_BACKLOG_BYTES } from "../../src/plan/options.ts";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
@@ -28,11 +29,14 @@ export class StallWorld extends PoolWorld {
     THRESHOLDS.laneBytes = MAX_BACKLOG_BYTES;
     await runFor(READ_MS);
     const event = random.pick(["caller", "caller", "bridge", "bridge", "crash"]);
-    const gone = await (event === "caller"
-      ? this.#stopWhileCallerPauses()
-      : event === "bridge"
-        ? this.#stopWhileBridgeStalls()
-        : this.#crashWhileNodePauses());
+    const hasPairs = this.topology.hasSites && this.topology.size === 2;
+    const gone = await (hasPairs && random.chance(0.5)
+      ? this.#stopWhileFarBridgeStalls()
+      : event === "caller"
+        ? this.#stopWhileCallerPauses()
+        : event === "bridge"
+          ? this.#stopWhileBridgeStalls()
+          : this.#crashWhileNodePauses());
     for (const replica of gone) await complete(replica.start());
     await this.untilReady();
   }
@@ -79,6 +83,30 @@ export class StallWorld extends PoolWorld {
       this.history.violate("a frozen bridge is evicted", `nobody evicted ${stalled.label}`);
     this.#expectNoLoss(stopping);
     return stopping;
+  }
+
+  /** The stopped bridge's partner keeps running, but can carry nothing. */
+  async #stopWhileFarBridgeStalls(): Promise<Replica[]> {
+    const stopping = random.pick(this.#nearReplicas());
+    const far = this.replicas.filter(({ clusters }) => clusters.includes("billing"));
+    const [useless, stalled] = far[0].index === stopping.index ? far : far.toReversed();
+    await this.#stop([stopping]);
+    await runFor(READ_MS);
+
+    const stallMs = random.pick([1800, 3000]);
+    const { trace } = this.history;
+    const since = trace.length;
+    this.excused.push([now - 200, now + stallMs + LOSS_MS]);
+    this.history.fault("freeze", `${stalled.label} stalls for ${stallMs} ms`);
+    stalled.freeze(stallMs);
+    await runFor(stallMs + LOSS_MS);
+
+    if (trace.slice(since).some(({ text }) => text().startsWith(`${useless.label}: pool bridge evicted`)))
+      this.history.violate(
+        "the last bridge is spared",
+        `a bridge without a partner evicted ${stalled.label}`,
+      );
+    return [stopping];
   }
 
   async #crashWhileNodePauses(): Promise<Replica[]> {

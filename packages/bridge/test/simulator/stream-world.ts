@@ -1,8 +1,11 @@
 // Ordinary histories in which functions also stream. The promise is that a reader sees a prefix of the
 // values, in order, and then either the true end or an error, and that no source outlives its reader.
+// Some histories have dozens of streams to one node, whose readers may turn slow or lie about what they have
+// taken. Only a liar's stream may fail for that.
 import { SIZES, STREAM_PROTOCOL } from "@isthmus/core/internal";
 import { Atom, atom, type Pid, type Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { referenceKey } from "@isthmus/etf/internal";
+import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import type { BeamProcess } from "./beam.ts";
 import { random } from "./random.ts";
 import { after, runFor } from "./time.ts";
@@ -13,12 +16,15 @@ const { module: HELPER, function: RUN, more: MORE, stop: STOP, windowBatches: WI
 /** The faults after which a stream may fail. A reload can move its route to other nodes. */
 const DISTURBING = ["cut", "disconnect", "restart", "bridge", "freeze", "mirrors", "reload"];
 
+const USUAL = { ...THRESHOLDS };
+
 interface Stream {
   readonly label: string;
   readonly batches: number;
   readonly reader: BeamProcess;
   source?: BeamProcess;
   received: number;
+  hasLied?: boolean;
   /** `done`, `halted`, or the reason of an error. */
   end?: string;
 }
@@ -29,12 +35,17 @@ export class StreamWorld extends World {
   override async start(): Promise<void> {
     await super.start();
     for (let i = random.int(2, 6); i > 0; i--) after(60 * random.next(), () => this.#read());
+
+    THRESHOLDS.batchBytes = random.pick([2000, USUAL.batchBytes]);
+    if (!random.chance(0.3)) return;
+    const crowded = random.pick(this.topology.nodes.shop);
+    for (let i = random.int(20, 50); i > 0; i--) after(20 * random.next(), () => this.#read(crowded));
   }
 
   override async settle(): Promise<void> {
     const isOpen = ({ end, reader, source }: Stream) =>
       (end === undefined && reader.isAlive) || source?.isAlive;
-    await runFor(30_000, () => !this.#streams.some(isOpen));
+    await runFor(120_000, () => !this.#streams.some(isOpen));
     for (const stream of this.#streams.filter(isOpen)) {
       const what = stream.end === undefined && stream.reader.isAlive ? "never ends" : "still has its source";
       this.history.violate("streams end", `${stream.label} ${what}`);
@@ -46,8 +57,8 @@ export class StreamWorld extends World {
     const isDisturbed =
       drops.some((count) => count > 0) || this.history.faults.some(({ kind }) => DISTURBING.includes(kind));
     // `max_running` may refuse a stream that has not started.
-    const hasFailed = ({ end = "done", source }: Stream) =>
-      !["done", "halted"].includes(end) && (source !== undefined || end !== "system_limit");
+    const hasFailed = ({ end = "done", source, hasLied }: Stream) =>
+      !hasLied && !["done", "halted"].includes(end) && (source !== undefined || end !== "system_limit");
     for (const { label, end } of isDisturbed ? [] : this.#streams.filter(hasFailed))
       this.history.violate("true reasons", `${label} has ended with ${end}, although nothing has failed`);
     await super.settle();
@@ -58,8 +69,8 @@ export class StreamWorld extends World {
     else super.execute(process, request);
   }
 
-  #read(): void {
-    const node = this.beams.get(random.pick(this.topology.nodes.shop));
+  #read(name = random.pick(this.topology.nodes.shop)): void {
+    const node = this.beams.get(name);
     if (!node.isAlive) return;
     const reader = node.spawn();
     const id = this.#streams.length;
@@ -71,6 +82,9 @@ export class StreamWorld extends World {
     };
     this.#streams.push(stream);
     const haltsAt = random.chance(0.4) ? random.int(0, 20) : Infinity;
+    const [slowFrom, liesAt] = [0.3, 0.15].map((chance) =>
+      random.chance(chance) ? random.int(1, 20) : Infinity,
+    );
     const end = (how: string): void => {
       if (stream.end !== undefined) return;
       stream.end = how;
@@ -94,7 +108,12 @@ export class StreamWorld extends World {
         );
       if (number !== stream.received++) end("values_lost");
       else if (stream.received >= haltsAt) end("halted");
-      else after(random.pick([0, 0, 10]), () => reader.isAlive && reader.send(sender, tuple(MORE, alias, 1)));
+      else {
+        stream.hasLied ||= stream.received === liesAt;
+        const more = tuple(MORE, alias, stream.received === liesAt ? WINDOW + 1 : 1);
+        const ms = stream.received > slowFrom ? 100 * (stream.received - slowFrom) : random.pick([0, 0, 10]);
+        after(ms, () => reader.isAlive && reader.send(sender, more));
+      }
     };
     const onReply = (): void => {
       sender = [...node.monitors.values()].find((one) => one.process === reader && one.target).target;
@@ -135,7 +154,9 @@ export class StreamWorld extends World {
       if (!process.isAlive) return;
 
       for (let left = random.int(1, 8); left > 0 && credit > 0 && sent < stream.batches; left--, credit--) {
-        const padding = Buffer.alloc(random.chance(this.largeShare) ? 2 * SIZES.largeTermBytes : 1);
+        const padding = Buffer.alloc(
+          random.chance(this.largeShare) ? Math.max(2 * SIZES.largeTermBytes, 5000) : 1,
+        );
         process.send(alias, tuple(alias, [sent++, true, id, padding]));
       }
       after(random.pick([0, 5, 20]), step);

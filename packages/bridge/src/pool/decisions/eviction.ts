@@ -1,13 +1,21 @@
-// Decides whether a bridge that is about to stop may evict one that looks frozen.
+// Decides whether a bridge that looks frozen may be evicted.
 //
-// An eviction fails the calls in flight, and is worth that only because the callers can then use another
-// bridge. A stopping bridge no longer takes them, so it needs a third bridge that does.
+// An eviction fails the calls in flight and loses the broadcasts on their way. It is worth that only if
+// another bridge can then do the work. One that is stopping, or has lost its trunk or another cluster, cannot.
 
 import type { BridgeState } from "../list-terms.ts";
 
-/** @param running the other bridges from which the node still receives data */
-export function mayEvictWhileStopping(frozen: BridgeState, running: readonly BridgeState[]): boolean {
+/** After this time, what a frozen bridge has last said that it can do may no longer be true of any bridge. */
+const OUTDATED_MS = 10_000;
+
+/**
+ * @param running the bridges from which the node still receives data, including our own unless it departs
+ * @param sparedMs for how long the frozen bridge has been spared
+ */
+export function mayEvict(frozen: BridgeState, running: readonly BridgeState[], sparedMs = 0): boolean {
   if (frozen.isStopping) return true;
   // A bridge whose reload restarts its node in another cluster does not stop here, but its score drops.
-  return running.some(({ isStopping, isReady, score }) => !isStopping && isReady && score >= frozen.score);
+  const canReplace = ({ score, reachesAll }: BridgeState): boolean =>
+    (score >= frozen.score && (reachesAll || !frozen.reachesAll)) || (score > 0 && sparedMs >= OUTDATED_MS);
+  return running.some((one) => !one.isStopping && one.isReady && canReplace(one));
 }

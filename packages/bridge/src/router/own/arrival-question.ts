@@ -2,10 +2,10 @@
 // the process's messages have arrived. Otherwise its next casts could overtake them.
 //
 // The question is the message `{arrived, Process, Service}` to the name `isthmus_barrier`, where the service
-// is a name or `{cluster, Id}`. The answer is `arrived`. It also comes, without waiting for any node, if the bridge cannot
-// find out, because the caller would otherwise stall. The exception is a server at another site, where
-// messages can be on their way for long. The helper then waits until the bridge has disconnected, for at most
-// a second.
+// is a name or `{cluster, Id}`. The answer is `arrived`. If the bridge cannot ask the node, it answers as
+// soon as it has passed the messages on, because the caller would otherwise stall. The exception is a server
+// at another site, where messages can be on their way for long. The helper then waits until the bridge has
+// disconnected, for at most a second.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
