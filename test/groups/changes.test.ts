@@ -168,7 +168,7 @@ describe("the members of an exported group", () => {
     [{ from: "a", to: "a", groups: ["*"] }, "needs two different clusters"],
     [{ from: "a", to: "c", groups: ["*"] }, "names no cluster"],
     [{ from: "a", to: "b", groups: [] }, "must not be an empty list"],
-    [{ from: "a", to: "b", groups: ["*"], maxMembers: -1 }, "0 or more"],
+    [{ from: "a", to: "b", groups: ["*"], maxMembers: -1 }, "a whole number from 0"],
   ] satisfies [GroupOptions, string][])(
     "stay as they are when the new configuration is invalid: %j",
     async (entry, problem) => {

@@ -48,8 +48,12 @@ export async function checkForm(yaml: string, variables: Readonly<Record<string,
     /(# A line is missing.*\n(?: *#.*\n)* {2}\S+:\n)/g,
     "$1    accept_warnings: open_gossip\n",
   );
-  // Some tests have a secret that looks like Elixir's interpolation.
-  const accepting = completed.replace(/^( +)secret: .*#\{.*\n/gm, "$&$1accept_warnings: misread\n");
+  // The tests have short secrets, of which some look like Elixir's interpolation.
+  const accepting = completed.replace(
+    /^( +)secret: (.*)\n/gm,
+    (line, indent, secret) =>
+      `${line}${indent}accept_warnings: [open_gossip${secret.includes("#{") ? ", misread" : ""}]\n`,
+  );
   return await parseFormConfig(accepting, { file: "isthmus.yaml", env });
 }
 
