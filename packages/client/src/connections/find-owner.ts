@@ -2,6 +2,7 @@
 // into the original again. `isthmus_pool.erl` makes the same search for callers on a BEAM.
 
 import { Atom, ImproperList, Pid, Reference, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { EncodedTerm } from "@isthmus/etf/internal";
 
 /** The search reads at most this many terms inside the arguments. */
 const MAX_SEARCHED = 2000;
@@ -42,6 +43,7 @@ export function findOwner(args: readonly Term[], bridges: readonly Atom[]): Atom
 
 function termsIn(term: Term): readonly Term[] | undefined {
   if (Array.isArray(term)) return term;
+  if (term instanceof EncodedTerm) return term.gaps;
   if (term instanceof TermMap) return term.flat;
   if (term instanceof Tuple) return term.elements;
   return term instanceof ImproperList ? [term.elements, term.tail] : undefined;

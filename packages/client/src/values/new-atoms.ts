@@ -20,6 +20,11 @@ export function uncountedAtom(text: string): Atom {
   return sent.get(text) ?? weakAtom(text);
 }
 
+/** Whether a name may have reached a node, so that it counts for good. */
+export function isSentAtom(text: string): boolean {
+  return sent.has(text);
+}
+
 /** The new atoms of one value. Settle them with `keep` or `release`, of which only the first call counts. */
 export class NewAtoms {
   #own: Map<string, Atom> | undefined;

@@ -11,10 +11,11 @@ import {
   type Term,
   Tuple,
 } from "@isthmus/etf";
+import { MAX_DEPTH, tooDeep } from "./from-term.ts";
 import type { KIND } from "./make.ts";
 import type { Made, MadeEmpty } from "./marks.ts";
 import { isParam, markAsParam, originOf, rememberAs, rememberNew } from "./memory.ts";
-import { isNewStruct, isObject, isPlainObject, isRow, type Plain, refuseHiddenFields } from "./objects.ts";
+import { hasOwn, isNewStruct, isPlainObject, isRow, type Plain, refuseHiddenFields } from "./objects.ts";
 import { PROFILES } from "./profile.ts";
 import { isKeyword } from "./siblings.ts";
 import { structName } from "./structs.ts";
@@ -61,20 +62,25 @@ export type Unconverted =
  * tuples and keyword lists are left whole, so spread an embedded schema: `stringKeys({ ...address })`.
  *
  * The result keeps the type of `data`, but is meant only for sending, because its objects are Maps.
- * @throws IsthmusError `VALUE_INVALID` for an instance whose data is hidden
+ * @throws IsthmusError `VALUE_INVALID` for an instance whose data is hidden, or a circular reference
  */
 export function stringKeys<Data>(data: Data): StringKeysOf<Data>;
 export function stringKeys(data: unknown): unknown {
+  return param(data, 0);
+}
+
+function param(data: unknown, depth: number): unknown {
   if (typeof data !== "object" || data === null) return data;
+  if (depth > MAX_DEPTH) throw tooDeep();
   // Data from outside has no origin, so it cannot pass for something that stays whole.
   const origin = originOf(data);
   if (origin !== undefined && staysWhole(data, origin)) return isParam(data) ? data : wholeParam(data);
-  if (Array.isArray(data)) return listParam(data, origin);
-  if (isPlainObject(data) || holdsFields(data)) return mapParam(data as Plain, origin);
+  if (Array.isArray(data)) return listParam(data, origin, depth);
+  if (isPlainObject(data) || holdsFields(data)) return mapParam(data as Plain, origin, depth);
   if (!isMap(data)) return data;
 
   const map = new Map<unknown, unknown>();
-  for (const [key, part] of data) map.set(key, stringKeys(part));
+  for (const [key, part] of data) map.set(key, param(part, depth + 1));
   return map;
 }
 
@@ -92,8 +98,8 @@ function wholeParam(data: object): object {
 }
 
 /** A received list of scalars keeps its types, except that its atoms become strings, as those of a map do. */
-function listParam(data: readonly unknown[], origin: Term | undefined): unknown[] {
-  const list = data.map(stringKeys);
+function listParam(data: readonly unknown[], origin: Term | undefined, depth: number): unknown[] {
+  const list = data.map((part) => param(part, depth + 1));
   const keepsTypes = Array.isArray(origin) && list.every((part) => typeof part !== "object" || part === null);
   return keepsTypes ? rememberNew(list, origin.map(withoutAtom)) : list;
 }
@@ -103,14 +109,19 @@ function withoutAtom(term: Term): Term {
   return term instanceof Atom && !isNone ? atomText(term) : term;
 }
 
-function mapParam(data: Plain, origin: Term | undefined): Map<string, unknown> {
+function mapParam(data: Plain, origin: Term | undefined, depth: number): Map<string, unknown> {
   const map = new Map<string, unknown>();
   let isOfRow = origin !== undefined && isRow(origin);
-  for (const key of Object.keys(data)) {
+  for (const key in data) {
+    if (!hasOwn.call(data, key)) continue;
     const part = data[key];
-    const struct = isObject(part) ? part["__struct__"] : undefined;
+    if (typeof part !== "object" || part === null) {
+      if (part !== undefined) map.set(key, part);
+      continue;
+    }
+    const struct = (part as Plain)["__struct__"];
     if (struct === "Ecto.Schema.Metadata" && key === "__meta__") isOfRow = true;
-    else if (part !== undefined && struct !== "Ecto.Association.NotLoaded") map.set(key, stringKeys(part));
+    else if (struct !== "Ecto.Association.NotLoaded") map.set(key, param(part, depth + 1));
   }
   if (isOfRow) map.delete("__struct__");
   return map;

@@ -8,6 +8,7 @@
 // `<<Size:32, Term>>`.
 
 import { connect, type Socket } from "node:net";
+import { noteOneMessage } from "@isthmus/core/internal";
 import { type Atom, encode, type Term, tuple } from "@isthmus/etf";
 import { detached } from "@isthmus/wire/internal";
 
@@ -102,6 +103,8 @@ export class Channel {
       this.#missing = end - bytes.length;
       if (this.#missing > 0) break;
       const start = at + SIZE_BYTES;
+      // A program may transfer a large binary, which empties everything else in the same memory.
+      if (end - at === bytes.buffer.byteLength) noteOneMessage(bytes);
       this.#onFrame(bytes.readUIntBE(start, ID_BYTES), bytes.subarray(start + ID_BYTES, end));
       at = end;
     }

@@ -1,4 +1,5 @@
 import type { Atom, Pid, Reference, Term, Tuple } from "@isthmus/etf";
+import type { TermBuilder } from "@isthmus/etf/internal";
 import type { IsthmusError } from "@isthmus/wire";
 import type { Address, ProcessAddress } from "./address.ts";
 import type { ReceiveOptions } from "./mailbox.ts";
@@ -51,6 +52,8 @@ export interface SpawnOptions {
    * @internal
    */
   readonly encoded?: boolean;
+  /** Makes the binaries and maps of the messages from other nodes. @internal */
+  readonly builder?: TermBuilder | undefined;
   /**
    * Called in place of `onMessage` for a message that exceeds the limits for decoding.
    * @param head the first elements of the message's tuple, up to the first one that contains other terms
@@ -104,6 +107,8 @@ export interface MonitorOptions {
   readonly alias?: AliasMode;
   /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
   readonly onMessage?: (message: Term) => void;
+  /** Makes the binaries and maps of those messages. @internal */
+  readonly builder?: TermBuilder | undefined;
 }
 
 /** How long an alias is active, and which handler receives its messages. */

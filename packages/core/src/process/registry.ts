@@ -1,4 +1,5 @@
 import type { Atom, Pid, Reference, Term } from "@isthmus/etf";
+import type { TermBuilder } from "@isthmus/etf/internal";
 import { coreError } from "../errors.ts";
 import type { ProcessContext } from "./context.ts";
 import { PidNumbers, pidNumber, References, referenceNumber } from "./identifiers.ts";
@@ -12,6 +13,7 @@ export interface Alias {
   /** Whether the alias is deactivated after its first message. */
   readonly once: boolean;
   readonly onMessage: ((message: Term) => void) | undefined;
+  readonly builder?: TermBuilder | undefined;
 }
 
 /** Finds local processes by pid number, name or alias, and holds their links and monitors. */

@@ -3,6 +3,7 @@ import { errorAt, etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
 import { LocalTerm } from "../terms/scalars.ts";
+import type { TermBuilder } from "./term-builder.ts";
 import { TermReader, type TermReaderOptions } from "./term-reader.ts";
 
 /** The limits for decoding, and options for input that is normally rejected. */
@@ -14,6 +15,8 @@ export interface DecodeOptions extends TermReaderOptions {
   readonly local?: boolean;
   /** The atoms that ATOM_CACHE_REF refers to. */
   readonly atomRefs?: readonly Atom[];
+  /** Makes the binaries and maps. @internal */
+  readonly builder?: TermBuilder;
 }
 
 const VERSION = 131;
@@ -60,8 +63,10 @@ export function decodePrefix(
   if (options?.local === true && buffer[1] === LOCAL_EXT) {
     return { term: new LocalTerm(buffer.subarray(2)), used: buffer.length };
   }
-  const decoder = options === undefined ? shared : new TermReader(options);
+  const isPlain = options === undefined || Object.keys(options).every((name) => name === "builder");
+  const decoder = isPlain ? shared : new TermReader(options);
   decoder.reset(buffer, 1, buffer.length, options?.atomRefs);
+  decoder.builder = options?.builder;
   try {
     return { term: decoder.term(), used: decoder.offset };
   } catch (error) {

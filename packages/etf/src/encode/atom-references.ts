@@ -64,6 +64,18 @@ export class AtomReferences {
     return next;
   }
 
+  /**
+   * Gives atoms the consecutive indexes from `first` on, unless one of these may be in use. An atom can then
+   * have two indexes, which a header allows.
+   */
+  adopt(atoms: readonly Atom[], first: number): boolean {
+    if (atoms.length === 0) return true;
+    if (this.#end > first) return false;
+    for (let i = 0; i < atoms.length; i++) this.atoms[first + i] = atoms[i];
+    this.#end = first + atoms.length;
+    return true;
+  }
+
   /** The highest index in use, plus one. */
   get length(): number {
     while (this.#end > 0 && this.atoms[this.#end - 1] === undefined) this.#end--;

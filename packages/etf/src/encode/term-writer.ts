@@ -6,6 +6,7 @@ import { allocate, BufferView, bytesOfText, utf8Length, writeUtf8 } from "#platf
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
 import { ownCopy } from "../own-copy.ts";
+import { tokenEnd } from "../raw/skip.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom, atomWire } from "../terms/atom.ts";
 import { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
@@ -16,6 +17,7 @@ import { hasDuplicateKeys } from "../terms/map-keys.ts";
 import { BitString, Float, LocalTerm } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
 import type { AtomReferences } from "./atom-references.ts";
+import { EncodedTerm, FIRST_ATOM } from "./encoded-term.ts";
 
 /** How a {@link TermWriter} uses memory, and which format it writes. */
 export interface TermWriterOptions {
@@ -100,7 +102,7 @@ const MAX_VIEWED_BYTES = 64 * 1024;
 /** Binaries up to this length are copied in a loop, which is as fast as `TypedArray.set` for so few bytes. */
 const LOOP_BINARY_BYTES = 10;
 /** ASCII strings up to this length are written by a loop. */
-const LOOP_STRING_LENGTH = 32;
+const LOOP_STRING_LENGTH = 48;
 /** Up to this length, reserving three bytes for each character is cheaper than measuring a string first. */
 const UNMEASURED_STRING_LENGTH = 512;
 
@@ -130,6 +132,22 @@ class Container {
 
   constructor(outer: Container | undefined) {
     this.outer = outer;
+  }
+}
+
+/** The bytes of an {@link EncodedTerm} between two of its gaps. */
+class Piece {
+  readonly term: EncodedTerm;
+  readonly start: number;
+  readonly end: number;
+  /** For each of the term's atoms, its number in the current message, or -1. Undefined if they all stay. */
+  readonly numbers: readonly number[] | undefined;
+
+  constructor(term: EncodedTerm, start: number, end: number, numbers: readonly number[] | undefined) {
+    this.term = term;
+    this.start = start;
+    this.end = end;
+    this.numbers = numbers;
   }
 }
 
@@ -518,10 +536,47 @@ export class TermWriter {
     return at + 2;
   }
 
+  /** Appends the header of a map. Write its keys and values next. @internal */
+  mapHeader(size: number): void {
+    this.position = this.#head(116, size, this.#reserve(5, this.position));
+  }
+
+  /** Appends the header of a list. Write its elements next, and then {@link TermWriter.nil}. @internal */
+  listHeader(length: number): void {
+    if (length > 0) this.position = this.#head(108, length, this.#reserve(5, this.position));
+  }
+
+  /** Appends `[]`. @internal */
+  nil(): void {
+    this.u8(106);
+  }
+
+  /** Appends a string as a binary, unless it has a lone surrogate. @internal */
+  text(text: string): boolean {
+    let end = this.#ascii(text, this.position);
+    if (end < 0 && text.isWellFormed()) end = this.#utf8(text, this.position);
+    if (end >= 0) this.position = end;
+    return end >= 0;
+  }
+
+  /**
+   * Appends the numbers, atoms and binaries that follow `index`.
+   * @returns the index of the first other item
+   * @internal
+   */
+  leaves(items: readonly Term[], index: number): number {
+    return this.#leaves(items, index, items.length);
+  }
+
+  /** Appends an integer, or a float that has a fraction. @internal */
+  number(n: number): void {
+    this.position = this.#number(n, this.#reserve(11, this.position));
+  }
+
   /** @throws IsthmusError `ETF_NUMBER_UNSAFE`; `ETF_UNREPRESENTABLE` for a fraction, `NaN` or an infinity */
   integer(n: number | bigint): void {
     if (typeof n === "bigint") this.#bigint(n);
-    else if (Number.isInteger(n)) this.#smallInteger(n);
+    else if (Number.isInteger(n)) this.number(n);
     else throw etfError("ETF_UNREPRESENTABLE", `${n} is not an integer.`);
   }
 
@@ -568,6 +623,10 @@ export class TermWriter {
           this.pid(container);
         } else if (container instanceof Reference) {
           this.reference(container);
+        } else if (container instanceof EncodedTerm) {
+          opened = this.#piecesOf(container);
+        } else if (container instanceof Piece) {
+          this.#piece(container);
         } else if (container instanceof ImproperList) {
           opened = container.elements;
           openedTail = container.tail;
@@ -639,6 +698,55 @@ export class TermWriter {
       length = outer.length;
       tail = outer.tail;
     }
+  }
+
+  /** Splits an encoded term at its gaps, and gives its atoms their numbers in the current message. */
+  #piecesOf(term: EncodedTerm): Term[] {
+    const references = this.atomReferences;
+    const isAdopted = references?.adopt(term.atoms, FIRST_ATOM) === true;
+    const numbers = isAdopted ? undefined : term.atoms.map((a) => references?.refer(a) ?? -1);
+    const pieces: unknown[] = [];
+    let start = 0;
+    for (let i = 0; i < term.gaps.length; i++) {
+      pieces.push(new Piece(term, start, term.gapsAt[i] as number, numbers), term.gaps[i]);
+      start = term.gapsAt[i] as number;
+    }
+    pieces.push(new Piece(term, start, term.bytes.length, numbers));
+    return pieces as Term[];
+  }
+
+  #piece({ term, start, end, numbers }: Piece): void {
+    const source = term.bytes;
+    if (numbers === undefined) {
+      this.#copyIn(source, start, end);
+      return;
+    }
+
+    let written = start;
+    // The bytes are copied in one go afterwards, unless an atom has no number and must be written in full.
+    if (numbers.includes(-1)) {
+      for (let at = nextReference(source, start, end); at < end; at = nextReference(source, written, end)) {
+        this.#copyIn(source, written, at);
+        this.atom(term.atoms[(source[at + 1] as number) - FIRST_ATOM] as Atom);
+        written = at + 2;
+      }
+    }
+    this.#copyIn(source, written, end);
+    if (written > start || numbers.length === 0) return;
+
+    const { bytes, position } = this;
+    let at = nextReference(bytes, position - (end - start), position);
+    for (; at < position; at = nextReference(bytes, at + 2, position))
+      bytes[at + 1] = numbers[(bytes[at + 1] as number) - FIRST_ATOM] as number;
+  }
+
+  /** Like {@link TermWriter.copy}, but never attaches, so the bytes can be changed afterwards. */
+  #copyIn(source: Buffer, start: number, end: number): void {
+    let at = this.#reserve(end - start, this.position);
+    const bytes = this.bytes;
+    this.position = at + (end - start);
+    if (end - start > LOOP_COPY_BYTES) bytes.set(source.subarray(start, end), at);
+    else for (let i = start; i < end; i++) bytes[at++] = source[i] as number;
   }
 
   /**
@@ -715,14 +823,9 @@ export class TermWriter {
     return end;
   }
 
-  #smallInteger(n: number): void {
-    this.ensure(11);
-    this.position = this.#number(n, this.position);
-  }
-
   #bigint(n: bigint): void {
     if (n >= MIN_SAFE && n <= MAX_SAFE) {
-      this.#smallInteger(Number(n));
+      this.number(Number(n));
       return;
     }
     let magnitude = n < 0n ? -n : n;
@@ -763,21 +866,25 @@ export class TermWriter {
 
   /** Writes a string as a UTF-8 binary. */
   #string(text: string, at: number): number {
-    const length = text.length;
-    if (length <= LOOP_STRING_LENGTH) {
-      at = this.#reserve(5 + length, at);
-      if (writeAscii(this.#slab, text, at + 5)) return this.#head(109, length, at) + length;
-    }
-    return this.#utf8(text, at);
-  }
-
-  #utf8(text: string, at: number): number {
+    const end = this.#ascii(text, at);
+    if (end >= 0) return end;
     if (!text.isWellFormed()) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
         "A string has an unpaired surrogate and cannot be encoded in UTF-8. Call toWellFormed() on it first.",
       );
     }
+    return this.#utf8(text, at);
+  }
+
+  /** Writes a short ASCII string if the slab has room for it. Otherwise it returns -1. */
+  #ascii(text: string, at: number): number {
+    const length = text.length;
+    if (length > LOOP_STRING_LENGTH || at + 5 + length > this.bytes.length) return -1;
+    return writeAscii(this.#slab, text, at + 5) ? this.#head(109, length, at) + length : -1;
+  }
+
+  #utf8(text: string, at: number): number {
     const most = text.length <= UNMEASURED_STRING_LENGTH ? text.length * 3 : utf8Length(text);
     at = this.#reserve(5 + most, at);
     const size = writeUtf8(this.bytes, text, at + 5, most);
@@ -874,8 +981,8 @@ export class TermWriter {
     this.u32(fun.index);
     this.u32(fun.free.length);
     this.atom(fun.module);
-    this.#smallInteger(fun.oldIndex);
-    this.#smallInteger(fun.oldUniq);
+    this.number(fun.oldIndex);
+    this.number(fun.oldUniq);
     this.pid(fun.creator);
   }
 
@@ -898,7 +1005,7 @@ export class TermWriter {
       this.u8(113);
       this.atom(term.module);
       this.atom(term.function);
-      this.#smallInteger(term.arity);
+      this.number(term.arity);
     } else if (term instanceof LocalTerm) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
@@ -956,6 +1063,16 @@ function converted(value: Term): Term[] | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const own = adoptTerm(value);
   return own === value ? ofClient(value) : [own];
+}
+
+/** Finds the next ATOM_CACHE_REF in our own output, or returns `end`. */
+function nextReference(bytes: Buffer, at: number, end: number): number {
+  while (at < end) {
+    const tag = bytes[at];
+    if (tag === 82) break;
+    at = tag === 97 ? at + 2 : tokenEnd(bytes, at, end);
+  }
+  return at;
 }
 
 /** Writes a string four characters at a time. Returns false, with a part written, unless it is ASCII. */

@@ -1,0 +1,33 @@
+import type { Term } from "../term.ts";
+import type { Atom } from "../terms/atom.ts";
+
+/**
+ * The number of an encoded term's first atom. A frame uses the lower ones for its control message, and so it
+ * can usually keep the term's numbers.
+ */
+export const FIRST_ATOM = 12;
+
+/**
+ * A term that has been encoded before its connection is known. A `TermWriter` accepts it wherever a term can
+ * stand, and nothing else does.
+ */
+export class EncodedTerm {
+  /** The encoding, without the terms in {@link EncodedTerm.gaps}. */
+  readonly bytes: Buffer;
+  /** The atoms that ATOM_CACHE_REF refers to in `bytes`, from {@link FIRST_ATOM} on. */
+  readonly atoms: readonly Atom[];
+  /**
+   * The parts that are left to the frame's writer. It can avoid a copy of a large binary, and it knows how
+   * its peer wants a pid or a port.
+   */
+  readonly gaps: readonly Term[];
+  /** Where each of the `gaps` belongs in `bytes`. */
+  readonly gapsAt: readonly number[];
+
+  constructor(bytes: Buffer, atoms: readonly Atom[], gaps: readonly Term[], gapsAt: readonly number[]) {
+    this.bytes = bytes;
+    this.atoms = atoms;
+    this.gaps = gaps;
+    this.gapsAt = gapsAt;
+  }
+}
