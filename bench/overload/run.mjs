@@ -15,8 +15,8 @@ const CALLING_MS = 5000;
 /** When nothing has arrived over the fast line for this long, the remaining messages count as lost. */
 const SILENCE_MS = { lossLogged: 2500, otherwise: 15_000 };
 const LOSS_MESSAGES = ["signal dropped", "node disconnected", "trunk lost", "out of memory"];
-/** The heap that Node.js takes in the chart's container of 512 MiB. */
-const HEAP = "--max-old-space-size=256";
+/** Both generations of the heap that Node.js takes in the chart's container of 512 MiB. */
+const HEAP = ["--max-old-space-size=256", "--max-semi-space-size=4"];
 const ERL_FLAGS =
   "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -noshell -start_epmd false -connect_all false";
 
@@ -175,7 +175,7 @@ function startBridge(site) {
   writeFileSync(file, acceptingRisks(configurationOf(site)), { mode: 0o600 });
   const checkout = column.split(",").at(site === "north" ? 0 : -1);
   const command = resolve(checkout, "packages/isthmus/bin/isthmus.js");
-  const child = line[site].start(process.execPath, [HEAP, command, "run", file], env);
+  const child = line[site].start(process.execPath, [...HEAP, command, "run", file], env);
 
   const bridge = { child, log: "" };
   for (const stream of [child.stdout, child.stderr])

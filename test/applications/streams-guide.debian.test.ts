@@ -1,4 +1,5 @@
-// Runs the examples of docs/guides/streams.md through a bridge, with a browser, and a stand-in for Ecto.
+// Runs the examples of docs/guides/streams.md through a bridge, with a browser behind nginx, and with
+// stand-ins for Ecto and Phoenix.PubSub.
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -12,8 +13,10 @@ import { elixir } from "../support/elixir-beam.ts";
 import { blockWith, PAGE, StreamsGuide } from "./streams-guide.ts";
 
 const APPLICATION = fileURLToPath(new URL("elixir/streams.exs", import.meta.url));
-const FUNCTIONS = ["tokens/1", "invoices/1", "rebuild_index/0"].map((name) => `Billing.Api.${name}`);
-const READY = "{:ok, drain} = Isthmus.Drain.start_link(ready: Billing.Ready); Process.unlink(drain)";
+const FUNCTIONS = ["tokens/1", "invoices/1", "rebuild_index/0", "balance/1"].map((name) => `Billing.Api.${name}`);
+const READY = `children = [{Registry, keys: :duplicate, name: Billing.PubSub}, {Isthmus.Drain, ready: Billing.Ready, timeout: 500}]
+  {:ok, app} = Supervisor.start_link(children, strategy: :one_for_one, name: Billing.App)
+  Process.unlink(app)`;
 
 let guide: StreamsGuide;
 let shop: Beam;
@@ -41,17 +44,22 @@ describe("tokens in a browser", () => {
   let client: Client;
   let server: Server;
   let browser: Browser;
+  let address: string;
 
   beforeAll(async () => {
     const handlers = await guide.handlers();
     client = await guide.connect();
     server = createServer((request, response) => {
-      const prompt = new URL(request.url!, "http://localhost").searchParams.get("prompt");
-      if (prompt === null) response.writeHead(200, { "content-type": "text/html" }).end('<pre id="answer">');
+      const { pathname, searchParams } = new URL(request.url!, "http://localhost");
+      const prompt = searchParams.get("prompt");
+      const page = '<pre id="answer"></pre><pre id="balance"></pre>';
+      if (pathname === "/balance") void handlers.balance(client, searchParams.get("user") ?? "ada", response);
+      else if (prompt === null) response.writeHead(200, { "content-type": "text/html" }).end(page);
       else if (prompt === "stub") void handlers.stubbed(response);
       else void handlers.tokens(client, prompt, response);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
+    address = await guide.nginx((server.address() as AddressInfo).port);
     browser = await launchBrowser();
   });
   afterAll(async () => {
@@ -63,9 +71,9 @@ describe("tokens in a browser", () => {
   async function ask(prompt: string): Promise<Page> {
     const page = await browser.newPage();
     onTestFinished(() => page.close());
-    await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+    await page.goto(address);
     await page.addScriptTag({
-      content: `const prompt = ${JSON.stringify(prompt)};\n${blockWith("new EventSource")}`,
+      content: `const prompt = ${JSON.stringify(prompt)};\n${blockWith("/tokens?")}`,
     });
     return page;
   }
@@ -105,6 +113,35 @@ describe("tokens in a browser", () => {
     const logged = watchErrors();
     expect(await answerTo(prompt)).toBe(answer);
     expect(logged.mock.calls.map(([error]) => error.message)).toEqual([expect.stringContaining(message)]);
+  });
+
+  it("a refused subscription gets its status, and is not logged", async () => {
+    const logged = watchErrors();
+    expect((await fetch(`${address}/balance?user=eve`)).status).toBe(403);
+    expect(logged).not.toHaveBeenCalled();
+  });
+
+  it("a subscription over two hops survives a deployment, which is no failure", async () => {
+    const logged = watchErrors();
+    const page = await browser.newPage();
+    onTestFinished(() => page.close());
+    await page.goto(address);
+    await page.addScriptTag({ content: blockWith("watchBalance") });
+    const pay = async (cents: number): Promise<void> => {
+      await elixir(billing, `Billing.Accounts.set_balance(7, ${cents})`);
+      await expect.poll(() => page.textContent("#balance")).toBe(`${cents}`);
+    };
+    await pay(100);
+    await pay(200);
+
+    const old = billing;
+    billing = await startBilling("billing3");
+    await expect.poll(() => billing.eval("length(nodes(hidden))")).toBe("1");
+    await elixir(old, "Supervisor.stop(Billing.App)");
+    await pay(300);
+    expect(logged.mock.calls.map(([error]) => error.message)).toEqual([expect.stringContaining("unavailable")]);
+    expect(await guide.failures()).toBe(0);
+    await old.stop();
   });
 });
 

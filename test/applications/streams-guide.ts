@@ -1,6 +1,6 @@
 // Builds the programs of docs/guides/streams.md from the page's own code, and starts their nodes.
 
-import { execFile } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { ServerResponse } from "node:http";
 import { join } from "node:path";
@@ -12,8 +12,9 @@ import { tsc } from "../../scripts/lib/ensure-workspace.mjs";
 import type { Beam } from "../support/beam.ts";
 import { BridgeCommands, command } from "../support/bridge-command.ts";
 import { startElixirBeam } from "../support/elixir-beam.ts";
-import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { root } from "../support/pages.ts";
+import { until } from "../support/until.ts";
 import { pathWith, requireOtp } from "../support/peers.ts";
 
 export const PAGE = readFileSync(join(root, "docs/guides/streams.md"), "utf8");
@@ -26,6 +27,7 @@ const ELIXIR_SOURCES = ["pool", "drain", "stream"].map((name) => `lib/isthmus/${
 /** The guide's web server, with the real client and with its stub. */
 export interface Handlers {
   tokens(billing: Client, prompt: string, response: ServerResponse): Promise<void>;
+  balance(shop: Client, user: string, response: ServerResponse): Promise<void>;
   stubbed(response: ServerResponse): Promise<void>;
 }
 
@@ -42,6 +44,8 @@ export class StreamsGuide {
   readonly #folder: string;
   readonly #commands = new BridgeCommands();
   readonly #nodes: Beam[] = [];
+  #adminPort = 0;
+  #nginx: ChildProcess | undefined;
 
   private constructor(epmd: Epmd) {
     this.#epmd = epmd;
@@ -69,6 +73,7 @@ export class StreamsGuide {
       ...ELIXIR_SOURCES.map(inPackage),
       application,
       this.#write("api.ex", `defmodule Billing.Api do\n${functions.join("\n")}end`),
+      this.#write("shop.ex", `defmodule Shop.Api do\n${blockWith("# in Shop.Api")}end`),
       this.#write("export.ex", blockWith("defmodule Shop.Export")),
       this.#write("stub.ex", `defmodule BillingStub do\n${blockWith("def tokens(_prompt)")}end`),
     ]);
@@ -78,21 +83,26 @@ export class StreamsGuide {
   async handlers(): Promise<Handlers> {
     this.#write(
       "billing.ts",
-      await this.#run(process.execPath, [command, "types", "Elixir.Billing.Api.beam"]),
+      await this.#run(process.execPath, [command, "types", "Elixir.Billing.Api.beam", "Elixir.Shop.Api.beam"]),
     );
     this.#write("events.ts", blockWith("// events.ts"));
     this.#write(
       "handlers.ts",
       `import type { ServerResponse } from "node:http";
       import type { Client } from "@isthmus/client";
+      import { fakeClient } from "@isthmus/client/testing";
       import type { Modules } from "./billing.js";
       import { sendEvents } from "./events.js";
 
       export async function tokens(billing: Pick<Client<Modules>, "stream">, prompt: string, response: ServerResponse) {
         ${blockWith("billing.stream(")}
       }
+      export async function balance(shop: Client<Modules>, user: string, response: ServerResponse) {
+        const account = 7;
+        ${blockWith("shop.stream(")}
+      }
       export async function stubbed(response: ServerResponse) {
-        ${blockWith("async *stream()")}
+        ${blockWith("fakeClient")}
         await tokens(billing, "Hi", response);
       }`,
     );
@@ -123,12 +133,34 @@ export class StreamsGuide {
       shop: { ...this.#cluster("shop"), discovery: { hosts: ["shop1@127.0.0.1"] } },
       billing: {
         ...this.#cluster("billing"),
-        discovery: { hosts: ["billing1@127.0.0.1", "billing2@127.0.0.1"] },
+        discovery: { hosts: ["billing1@127.0.0.1", "billing2@127.0.0.1", "billing3@127.0.0.1"] },
       },
     };
-    const routes = [route, { ...route, from: "shop", function: shopFunctions }];
-    const file = { pool: {}, admin: { listen: { port: 0 } }, clusters, routes };
+    const toShop = { from: "web", to: "shop", function: "Shop.Api.balance/2", nodes: "shop*" };
+    const routes = [route, { ...route, from: "shop", function: shopFunctions }, toShop];
+    this.#adminPort = await freePort();
+    const file = { pool: {}, admin: { listen: { port: this.#adminPort } }, clusters, routes };
     await this.#commands.run("isthmus.yaml", JSON.stringify(file));
+  }
+
+  /** The calls that the bridge has counted as failed. */
+  async failures(): Promise<number> {
+    const metrics = await (await fetch(`http://127.0.0.1:${this.#adminPort}/metrics`)).text();
+    const counts = metrics.matchAll(/^isthmus_call_failures_total\{.*balance.*\} (\d+)/gm);
+    return counts.reduce((sum, [, count]) => sum + Number(count), 0);
+  }
+
+  /** Starts an nginx that has only `proxy_pass`. @returns its address */
+  async nginx(upstreamPort: number): Promise<string> {
+    const port = await freePort();
+    const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path .;`);
+    const server = `server { listen 127.0.0.1:${port}; location / { proxy_pass http://127.0.0.1:${upstreamPort}; } }`;
+    const config = `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${server} }`;
+    this.#nginx = spawn("nginx", ["-p", this.#folder, "-e", "stderr", "-c", this.#write("nginx.conf", config)]);
+
+    const address = `http://127.0.0.1:${port}`;
+    await until(() => fetch(address).then(({ ok }) => ok, () => false), "nginx answers");
+    return address;
   }
 
   connect(): Promise<Client> {
@@ -137,6 +169,7 @@ export class StreamsGuide {
   }
 
   async stop(): Promise<void> {
+    this.#nginx?.kill();
     await this.#commands.stop();
     for (const node of this.#nodes) await node.stop();
     await this.#epmd.stop();

@@ -50,3 +50,20 @@ defmodule Billing.Index do
   def publish(:draft), do: Journal.note(:published)
   def close(:draft), do: Journal.note(:draft_closed)
 end
+
+defmodule Phoenix.PubSub do
+  def subscribe(name, topic), do: with({:ok, _} <- Registry.register(name, topic, nil), do: :ok)
+end
+
+defmodule Billing.Accounts do
+  def balance(account), do: :persistent_term.get({:balance, account}, 0)
+
+  def set_balance(account, cents) do
+    :persistent_term.put({:balance, account}, cents)
+    for {pid, _} <- Registry.lookup(Billing.PubSub, "balance:#{account}"), do: send(pid, :balance_changed)
+  end
+end
+
+defmodule Shop.Users do
+  def owns?(user, _account), do: user == "ada"
+end
