@@ -13,7 +13,9 @@ import { elixir } from "../support/elixir-beam.ts";
 import { blockWith, PAGE, StreamsGuide } from "./streams-guide.ts";
 
 const APPLICATION = fileURLToPath(new URL("elixir/streams.exs", import.meta.url));
-const FUNCTIONS = ["tokens/1", "invoices/1", "rebuild_index/0", "balance/1"].map((name) => `Billing.Api.${name}`);
+const FUNCTIONS = ["tokens/1", "invoices/1", "rebuild_index/0", "balance/1"].map(
+  (name) => `Billing.Api.${name}`,
+);
 const READY = `children = [{Registry, keys: :duplicate, name: Billing.PubSub}, {Isthmus.Drain, ready: Billing.Ready, timeout: 500}]
   {:ok, app} = Supervisor.start_link(children, strategy: :one_for_one, name: Billing.App)
   Process.unlink(app)`;
@@ -139,7 +141,9 @@ describe("tokens in a browser", () => {
     await expect.poll(() => billing.eval("length(nodes(hidden))")).toBe("1");
     await elixir(old, "Supervisor.stop(Billing.App)");
     await pay(300);
-    expect(logged.mock.calls.map(([error]) => error.message)).toEqual([expect.stringContaining("unavailable")]);
+    expect(logged.mock.calls.map(([error]) => error.message)).toEqual([
+      expect.stringContaining("unavailable"),
+    ]);
     expect(await guide.failures()).toBe(0);
     await old.stop();
   });

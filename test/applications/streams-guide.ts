@@ -14,8 +14,8 @@ import { BridgeCommands, command } from "../support/bridge-command.ts";
 import { startElixirBeam } from "../support/elixir-beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { root } from "../support/pages.ts";
-import { until } from "../support/until.ts";
 import { pathWith, requireOtp } from "../support/peers.ts";
+import { until } from "../support/until.ts";
 
 export const PAGE = readFileSync(join(root, "docs/guides/streams.md"), "utf8");
 const BLOCKS = Array.from(PAGE.matchAll(/^```\w+\n(.*?)^```/gms), ([, code]) => code!);
@@ -83,7 +83,12 @@ export class StreamsGuide {
   async handlers(): Promise<Handlers> {
     this.#write(
       "billing.ts",
-      await this.#run(process.execPath, [command, "types", "Elixir.Billing.Api.beam", "Elixir.Shop.Api.beam"]),
+      await this.#run(process.execPath, [
+        command,
+        "types",
+        "Elixir.Billing.Api.beam",
+        "Elixir.Shop.Api.beam",
+      ]),
     );
     this.#write("events.ts", blockWith("// events.ts"));
     this.#write(
@@ -156,10 +161,24 @@ export class StreamsGuide {
     const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path .;`);
     const server = `server { listen 127.0.0.1:${port}; location / { proxy_pass http://127.0.0.1:${upstreamPort}; } }`;
     const config = `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${server} }`;
-    this.#nginx = spawn("nginx", ["-p", this.#folder, "-e", "stderr", "-c", this.#write("nginx.conf", config)]);
+    this.#nginx = spawn("nginx", [
+      "-p",
+      this.#folder,
+      "-e",
+      "stderr",
+      "-c",
+      this.#write("nginx.conf", config),
+    ]);
 
     const address = `http://127.0.0.1:${port}`;
-    await until(() => fetch(address).then(({ ok }) => ok, () => false), "nginx answers");
+    await until(
+      () =>
+        fetch(address).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      "nginx answers",
+    );
     return address;
   }
 

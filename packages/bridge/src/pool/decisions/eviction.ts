@@ -1,7 +1,8 @@
 // Decides whether a bridge that looks frozen may be evicted.
 //
 // An eviction fails the calls in flight and loses the broadcasts on their way. It is worth that only if
-// another bridge can then do the work. One that is stopping, or has lost its trunk or another cluster, cannot.
+// another bridge can then do the work. One that is stopping cannot, nor can one that has lost its trunk or
+// another cluster.
 
 import type { BridgeState } from "../list-terms.ts";
 
