@@ -39,6 +39,9 @@ defmodule Billing.Api do
     tokens(id, 0)
   end
 
+  def refuses, do: {:error, :forbidden}
+  def quiet, do: Isthmus.Stream.new(fn emit -> emit.(:ready) && Process.sleep(:infinity) end)
+
   def lazy(id), do: source(id, fn _ -> :ok end)
 
   defp fail("raise"), do: raise(ArgumentError, "secret")
@@ -58,6 +61,19 @@ defmodule Billing.Api do
   end
 end
 
+defmodule Shop.Api do
+  @moduledoc "Passes billing's streams on. A task reads them, so the source's own process never sees them."
+
+  def chunks(stall_timeout), do: pass_on(:chunks, [0, 10, stall_timeout])
+  def quiet, do: pass_on(:quiet, [])
+
+  defp pass_on(function, args) do
+    Isthmus.Stream.new(fn emit ->
+      Task.await(Task.async(fn -> Enum.each(Reader.open(function, args), emit) end), :infinity)
+    end)
+  end
+end
+
 defmodule Notes do
   def start do
     spawn(fn ->
@@ -68,6 +84,9 @@ defmodule Notes do
 
   def add(id, what), do: :ets.update_counter(__MODULE__, {id, what}, 1, {{id, what}, 0})
   def count(id, what), do: Enum.sum(for {_, count} <- :ets.lookup(__MODULE__, {id, what}), do: count)
+
+  @doc "A handler for Logger that counts what is logged."
+  def log(%{level: level}, _config), do: add(:log, level)
 
   @doc "The processes that send a stream."
   def senders do

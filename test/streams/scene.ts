@@ -16,7 +16,8 @@ import { until } from "../support/until.ts";
 
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
 const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/stream.ex", "test/streams/billing.ex"];
-const EXPORTED = "hello/0 numbers/1 echo/1 tokens/2 hangs/1 fails/2 chunks/3 transaction/1 charge/1 lazy/1";
+const EXPORTED =
+  "hello/0 numbers/1 echo/1 tokens/2 hangs/1 fails/2 chunks/3 transaction/1 charge/1 lazy/1 refuses/0 quiet/0";
 
 export const LONG = { timeoutMs: 60_000 };
 
