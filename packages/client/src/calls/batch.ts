@@ -4,6 +4,7 @@
 import { getHeapStatistics } from "node:v8";
 import { STREAM_PROTOCOL } from "@isthmus/core/internal";
 import type { Term, TermReader } from "@isthmus/etf";
+import { BUILDER } from "../values/builder.ts";
 
 const LIST_EXT = 108;
 const LIST_HEADER_BYTES = 5;
@@ -40,6 +41,7 @@ export class Batch {
     this.number = reader.integer();
     this.mustConfirm = reader.atom().text === "true";
     this.bytes = reader.end + OBJECT_BYTES;
+    reader.builder = BUILDER;
     this.#reader = reader;
   }
 
