@@ -10,7 +10,7 @@ const TOO_LARGE = "ETF_MEMORY_LIMIT";
 
 /** Elixir source, and the length of its value or the error's code. The heap has 64 MiB. */
 const CALLS: readonly (readonly [string, string])[] = [
-  ['Enum.map(1..2_000_000, &"text #{&1}")', TOO_LARGE],
+  ['List.duplicate("too long to be shared", 1_500_000)', TOO_LARGE],
   ['List.duplicate("text", 400_000)', "400000"],
   ["List.duplicate([], 800_000)", TOO_LARGE],
   ['String.duplicate("a", 80_000_000)', TOO_LARGE],
@@ -20,7 +20,7 @@ const CALLS: readonly (readonly [string, string])[] = [
   [":binary.copy(<<255>>, 80_000_000)", "80000000"],
   ['Map.new(1..400_000, &{"key #{&1}", 1})', TOO_LARGE],
   [
-    `{:error, %{reason: {:system_limit, _}}} = Isthmus.Worker.try_call(Sizes, {:size, Enum.map(1..2_000_000, &"text #{&1}")}, 90_000); 1`,
+    `{:error, %{reason: {:system_limit, _}}} = Isthmus.Worker.try_call(Sizes, {:size, List.duplicate("too long to be shared", 1_500_000)}, 90_000); 1`,
     "1",
   ],
   [
