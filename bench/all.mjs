@@ -15,7 +15,7 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 /** The benchmarks whose bridge does not run on this Node.js. */
 const RUNTIMES = { capacity: "the standalone binary" };
 /** These need a newer Elixir than Debian's, and some also libraries from outside the repository. */
-const ONLY_IF_NAMED = ["client", "http", "streams", "tls", "workers"];
+const ONLY_IF_NAMED = ["client", "client-rows", "http", "streams", "tls", "workers"];
 const given = process.argv.slice(2);
 const at = given.findIndex((one) => one.startsWith("--"));
 const [names, options] = at < 0 ? [given, []] : [given.slice(0, at), given.slice(at)];

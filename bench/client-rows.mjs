@@ -1,6 +1,6 @@
 // Compares what an application's usual data costs Node.js with the client, with JSON over HTTP and with gRPC.
-// Only the CPU time of Node.js counts. README.md says how to get the libraries. With two checkouts, the rivals
-// are left out, and the last column divides the second by the first.
+// Only the CPU time of Node.js counts. README.md says how to get the libraries. With two checkouts, the
+// rivals are left out, and the last column divides the second by the first.
 //
 //   UNDICI=FOLDER node bench/client-rows.mjs --rounds 5 --ms 80 [--only receive,rows] [--checkout DIR]...
 import { execFileSync } from "node:child_process";

@@ -185,7 +185,7 @@ async function withClient(checkout, node, cookie) {
   });
 }
 
-/** Each way prepares a function that does one piece of work. It returns a number if that has several values. */
+/** Each way prepares a function that does one piece of work, and counts its values if it has several. */
 const WAYS = {
   receive:
     ({ get }) =>

@@ -81,6 +81,19 @@ it("a Date has the fields that its getters give", () => {
   fc.assert(check, RUNS);
 });
 
+it("concurrent requests keep their own bytes, although they reuse buffers", async () => {
+  const { fake, open } = await startFake();
+  fake.serve("Echo", { call: (request) => request });
+  const server = (await open()).server("Echo");
+  const repeat = async (id: number): Promise<void> => {
+    for (let size = 1; size < 2000; size *= 3) {
+      const value = { id, words: Array(size).fill(`word ${id}`) };
+      expect(await server.call(value)).toEqual(value);
+    }
+  };
+  await Promise.all(Array.from({ length: 40 }, (_, id) => repeat(id)));
+});
+
 it("a builder does not hide a duplicate key", () => {
   for (const key of [atom("a"), "a", "é"]) {
     const bytes = encode(new TermMap(undefined, [key, 1, key, 2]));

@@ -1,5 +1,7 @@
+import { etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
+import { giveBack, takeBuffer } from "./spare-buffers.ts";
 
 /**
  * The number of an encoded term's first atom. A frame uses the lower ones for its control message, and so it
@@ -12,8 +14,8 @@ export const FIRST_ATOM = 12;
  * stand, and nothing else does.
  */
 export class EncodedTerm {
-  /** The encoding, without the terms in {@link EncodedTerm.gaps}. */
-  readonly bytes: Buffer;
+  /** The length of the encoding, which lacks the terms in {@link EncodedTerm.gaps}. */
+  readonly length: number;
   /** The atoms that ATOM_CACHE_REF refers to in `bytes`, from {@link FIRST_ATOM} on. */
   readonly atoms: readonly Atom[];
   /**
@@ -24,10 +26,30 @@ export class EncodedTerm {
   /** Where each of the `gaps` belongs in `bytes`. */
   readonly gapsAt: readonly number[];
 
-  constructor(bytes: Buffer, atoms: readonly Atom[], gaps: readonly Term[], gapsAt: readonly number[]) {
-    this.bytes = bytes;
+  #bytes: Buffer | undefined;
+
+  /** @param encoding is copied */
+  constructor(encoding: Buffer, atoms: readonly Atom[], gaps: readonly Term[], gapsAt: readonly number[]) {
+    this.length = encoding.length;
+    this.#bytes = takeBuffer(encoding.length);
+    this.#bytes.set(encoding);
     this.atoms = atoms;
     this.gaps = gaps;
     this.gapsAt = gapsAt;
+  }
+
+  /** A buffer that starts with the encoding. */
+  get bytes(): Buffer {
+    if (this.#bytes !== undefined) return this.#bytes;
+    throw etfError(
+      "ETF_UNREPRESENTABLE",
+      "This value belongs to a request that has ended. Make a new request.",
+    );
+  }
+
+  /** Lets a later term use the memory. This one can then no longer be written. */
+  release(): void {
+    if (this.#bytes !== undefined) giveBack(this.#bytes);
+    this.#bytes = undefined;
   }
 }

@@ -1,4 +1,3 @@
-import { ownCopy } from "../own-copy.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom } from "../terms/atom.ts";
 import { Tuple } from "../terms/containers.ts";
@@ -42,7 +41,7 @@ class TermEncoder implements TermOutput {
     this.#atoms.start(FIRST_ATOM);
   }
 
-  /** A slab that has grown belongs to the result. */
+  /** A slab that has grown is not worth keeping. */
   get isReusable(): boolean {
     return this.#writer.bytes.length === SLAB_BYTES;
   }
@@ -51,7 +50,7 @@ class TermEncoder implements TermOutput {
     const view = this.#writer.take();
     const atoms: Atom[] = [];
     for (let i = FIRST_ATOM, end = this.#atoms.length; i < end; i++) atoms.push(this.#atoms.atoms[i] as Atom);
-    const term = new EncodedTerm(this.isReusable ? ownCopy(view) : view, atoms, this.#gaps, this.#gapsAt);
+    const term = new EncodedTerm(view, atoms, this.#gaps, this.#gapsAt);
     this.#writer.reuse();
     this.#atoms.start(FIRST_ATOM);
     this.#gaps = this.#gapsAt = NO_GAPS;

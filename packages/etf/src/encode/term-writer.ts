@@ -711,7 +711,7 @@ export class TermWriter {
       pieces.push(new Piece(term, start, term.gapsAt[i] as number, numbers), term.gaps[i]);
       start = term.gapsAt[i] as number;
     }
-    pieces.push(new Piece(term, start, term.bytes.length, numbers));
+    pieces.push(new Piece(term, start, term.length, numbers));
     return pieces as Term[];
   }
 
