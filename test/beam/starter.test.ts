@@ -68,6 +68,9 @@ eachOtp("the starter's test", (otp) => {
     };
     await runChecks();
 
+    const checkContract = `cd '${billing}' && PATH=~/bin:$PATH\nmix test test/contract_test.exs`;
+    expect(await shell(otp, home, checkContract)).toMatch(/1 test, 0 failures|1 passed/);
+
     edit("isthmus.yaml", "  billing:\n", () => fromGuide("tls", "tls: {").split("clusters:\n")[1]!);
     edit(TEST, /File.cp!.*/, () => fromGuide("tls", "File.write!").trim());
     await runChecks();

@@ -10,6 +10,8 @@ import { root } from "../../../test/support/pages.ts";
 import { type ClusterNames, Translator } from "../../bridge/src/identity/translator.ts";
 import { StateFile } from "../../bridge/src/runtime/state-file.ts";
 import { Loopback } from "../../bridge/test/loopback.ts";
+import { compare } from "../src/contract/compare.ts";
+import { readContract } from "../src/contract/read.ts";
 import { RecordStore } from "../src/lease/record-store.ts";
 import { LeaseApi } from "./lease/lease-api.ts";
 
@@ -58,6 +60,20 @@ describe.each(readdirSync(STORED))("format %s", (format) => {
 
     const state = new StateFile(undefined, { secret: "a secret that both bridges have", store });
     expect(sentBack(state, proxies.lease)).toEqual(OWN);
+  });
+
+  it.each(["\n", "\r\n"])("a contract opens whole with the line end %j, and still finds a break", (end) => {
+    const text = frozen("billing.contract");
+    const contract = readContract(text.replaceAll("\n", end), "billing.contract");
+    const count = (keyword: string): number => text.split(`\n${keyword} `).length - 1;
+    const sizes = [contract.calls.size, contract.types.bodies.size, contract.gaps.size];
+    expect(sizes).toEqual(["call", "type", "gap"].map(count));
+
+    const findings = (now: string): string[] => [...compare(contract, readContract(now, "")).keys()];
+    expect(findings(text)).toEqual([]);
+    expect(findings(text.replace("cents: pos_integer", "cents: 1..9"))).toEqual([
+      expect.stringContaining("argument 1, at %Billing.Order{}.cents, no longer accepts pos_integer"),
+    ]);
   });
 
   it("the record of people keeps its lines, and gets more of the same form", async () => {
