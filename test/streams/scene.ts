@@ -35,7 +35,8 @@ export class StreamScene {
   epmd!: Epmd;
   #otp: OtpRelease = 25;
 
-  async start(otp: OtpRelease = 25): Promise<this> {
+  /** @param more further Elixir files to compile */
+  async start(otp: OtpRelease = 25, ...more: string[]): Promise<this> {
     this.#otp = otp;
     this.ends.add(this.folder, (folder) => rmSync(folder, { recursive: true, force: true }));
     this.epmd = this.ends.add(await startEpmd(), (epmd) => epmd.stop());
@@ -46,7 +47,10 @@ export class StreamScene {
       cwd: join(root, "beam/src"),
     });
     const env = { ...process.env, PATH: `${dirname(erl)}:${process.env["PATH"]}`, LC_ALL: "C.UTF-8" };
-    execFileSync("elixirc", ["-pa", this.folder, "-o", this.folder, ...ELIXIR_SOURCES], { cwd: root, env });
+    execFileSync("elixirc", ["-pa", this.folder, "-o", this.folder, ...ELIXIR_SOURCES, ...more], {
+      cwd: root,
+      env,
+    });
     return this;
   }
 
