@@ -14,8 +14,10 @@ import {
 } from "./language.ts";
 
 export interface Misfit {
-  /** Where it is, such as `%Billing.Order{}.amount`. The path starts again at each struct. */
+  /** Where it is, such as `%Billing.Order{}.amount`. */
   readonly at: string;
+  /** Whether the path starts at a struct or a named map. Many paths may lead there, so it ends there. */
+  readonly isAnchored?: boolean;
   /**
    * The sender has a `value` or a `key` that the receiver does not know, or lacks a `field`, or has `moved` a
    * record's field. An `unknown` type has changed, whose values we do not know.
@@ -45,10 +47,13 @@ const MAX_MISFITS = 100;
 /** Splitting the unions in a tuple can give exponentially many tuples. */
 const MAX_SPLITS = 10_000;
 
+/** A walk through some hundred structs that refer to each other would overflow the stack. */
+const MAX_DEPTH = 200;
+
 const misfit = (kind: Misfit["kind"], text: string): Misfit[] => [{ at: "", kind, text }];
 
 function below(step: string, misfits: readonly Misfit[]): Misfit[] {
-  return misfits.map((one) => (one.at.startsWith("%") ? one : { ...one, at: step + one.at }));
+  return misfits.map((one) => (one.isAnchored ? one : { ...one, at: step + one.at }));
 }
 
 export function fewest<Item>(lists: readonly (readonly Item[])[]): readonly Item[] {
@@ -64,6 +69,9 @@ export class Fitting {
   readonly #verdicts = new Map<string, readonly Misfit[]>();
   /** The pairs that fit, in order. Those after a pair that fails may have relied on it. */
   readonly #fitting: string[] = [];
+  /** The pairs that were too deep to check at once. They are taken to fit, and checked afterwards. */
+  readonly #postponed: [sent: Type, expected: Type, way: Direction][] = [];
+  #depth = 0;
 
   constructor(before: Declarations, now: Declarations) {
     this.#before = before;
@@ -72,21 +80,45 @@ export class Fitting {
 
   /** @returns the ways in which a value of `sent` may not be a value of `expected` */
   fit(sent: Type, expected: Type, way: Direction): readonly Misfit[] {
+    for (;;) {
+      const start = this.#fitting.length;
+      const misfits = this.#fit(sent, expected, way);
+      let wasRight = true;
+      for (const pair of this.#postponed) if (this.#fit(...pair).length > 0) wasRight = false;
+      this.#postponed.length = 0;
+      if (wasRight) return misfits;
+
+      // Misfits are remembered, so the next round gets further.
+      this.#forgetSince(start);
+    }
+  }
+
+  #forgetSince(start: number): void {
+    for (const assumed of this.#fitting.splice(start)) this.#verdicts.delete(assumed);
+  }
+
+  #fit(sent: Type, expected: Type, way: Direction): readonly Misfit[] {
     if (sent.text === expected.text && !sent.uses.some(({ text }) => this.#changed.has(text))) return [];
 
     const pair = [way.sender === this.#before, way.isResult, sent.text, expected.text].join("\n");
     const known = this.#verdicts.get(pair);
     if (known !== undefined) return known;
+    if (this.#depth === MAX_DEPTH) {
+      this.#postponed.push([sent, expected, way]);
+      return [];
+    }
 
     const start = this.#fitting.push(pair) - 1;
     this.#verdicts.set(pair, []);
     const options = way.receiver.membersOf(expected);
     const misfits = new Map<string, Misfit>();
+    this.#depth++;
     for (const member of way.sender.membersOf(sent))
       for (const one of this.#fitMember(member, options, way)) misfits.set(one.at + one.kind + one.text, one);
+    this.#depth--;
     if (misfits.size === 0) return [];
 
-    for (const assumed of this.#fitting.splice(start)) this.#verdicts.delete(assumed);
+    this.#forgetSince(start);
     const verdict = [...misfits.values()].slice(0, MAX_MISFITS);
     this.#verdicts.set(pair, verdict);
     return verdict;
@@ -123,20 +155,20 @@ export class Fitting {
     if (sent.kind === "tuple" && expected.kind === "tuple") return this.#fitTuple(sent, expected, way);
     if (sent.kind === "name" && expected.kind === "name") return this.#fitNamed(sent, expected, way);
     if (sent.kind === "list" && expected.kind === "list")
-      return below("[]", this.fit(sent.element, expected.element, way));
-    if (sent.kind.endsWith("list") && expected.text === "iolist") return this.fit(sent, IOLIST, way);
+      return below("[]", this.#fit(sent.element, expected.element, way));
+    if (sent.kind.endsWith("list") && expected.text === "iolist") return this.#fit(sent, IOLIST, way);
     return undefined;
   }
 
   #fitNamed(sent: Named, expected: Named, way: Direction): readonly Misfit[] | undefined {
     if (sent.name !== expected.name || sent.parts.length !== expected.parts.length) return undefined;
-    if (sent.name === "stream") return below("stream[]", this.fit(sent.parts[0]!, expected.parts[0]!, way));
+    if (sent.name === "stream") return below("stream[]", this.#fit(sent.parts[0]!, expected.parts[0]!, way));
 
     // We do not know what the type does with its arguments, so they must have exactly the same values.
     const forth = { ...way, isResult: false };
     const back = { sender: way.receiver, receiver: way.sender, isResult: false };
     const isSame = (part: Type, other: Type): boolean =>
-      this.fit(part, other, forth).length === 0 && this.fit(other, part, back).length === 0;
+      this.#fit(part, other, forth).length === 0 && this.#fit(other, part, back).length === 0;
     return sent.parts.every((part, index) => isSame(part, expected.parts[index]!))
       ? []
       : misfit("unknown", sent.text);
@@ -149,7 +181,7 @@ export class Fitting {
     const misfits: Misfit[] = [];
     for (const [index, part] of sent.parts.entries()) {
       const label = sent.labels[index];
-      const found = this.fit(part, expected.parts[index]!, way);
+      const found = this.#fit(part, expected.parts[index]!, way);
       if (index === 0 && tag !== undefined && found.length > 0) return undefined;
 
       const places = sent.parts.map((_, other) => (other === index ? "*" : other === 0 ? (tag ?? "_") : "_"));
@@ -169,7 +201,7 @@ export class Fitting {
       [...keys.values()].filter(({ key }) => key.kind !== "atom");
     const [sentWide, wantedWide] = [wideKeys(sentKeys), wideKeys(wantedKeys)];
     const keyFits = (key: Type, wanted: Type): boolean =>
-      this.fit(key, wanted, { ...way, isResult: false }).length === 0;
+      this.#fit(key, wanted, { ...way, isResult: false }).length === 0;
     const misfits: Misfit[] = [];
 
     for (const { key, required } of wants) {
@@ -194,14 +226,18 @@ export class Fitting {
         ? [exact]
         : candidates.filter((one) => !isHidden(one.key) && mayOverlap(key, one.key, way));
       const step = key.kind === "atom" ? `.${key.text.replace(/^:/, "")}` : `[${key.text}]`;
-      for (const field of fields) misfits.push(...below(step, this.fit(value, field.value, way)));
+      for (const field of fields) misfits.push(...below(step, this.#fit(value, field.value, way)));
 
       if (exact !== undefined || keyFits(key, unionOf(fields.map((field) => field.key)))) continue;
       // A struct is no plain map with one more field, because it has neither `Access` nor `Enumerable`.
       if (key.text === STRUCT_KEY.text) return undefined;
       if (!way.isResult || key.kind !== "atom") misfits.push(...misfit("key", key.text));
     }
-    return sent.struct === undefined ? misfits : below(`%${sent.struct}{}`, misfits);
+
+    const anchor = sent.struct === undefined ? sent.declaredAs : `%${sent.struct}{}`;
+    return anchor === undefined
+      ? misfits
+      : below(anchor, misfits).map((one) => ({ ...one, isAnchored: true }));
   }
 }
 

@@ -1,7 +1,9 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { startBeam } from "../../../../test/support/beam.ts";
 import { elixirLibraries } from "../../../../test/support/elixir-beam.ts";
+import { startEpmd } from "../../../../test/support/epmd.ts";
 import { requireOtp } from "../../../../test/support/peers.ts";
 import { Builds, CLUSTERS, findingsOf, route } from "./builds.ts";
 
@@ -142,6 +144,43 @@ it("names each break with its function and place, and passes each harmless chang
 
   record(now!);
   expect(builds.contract(now!, "--check")).toMatchObject({ status: 0 });
+});
+
+it("finds a change at the end of a thousand types that refer to each other", () => {
+  const [before, now] = ["", ", extra := 1"].map((more, at) => {
+    const types = Array.from(
+      { length: 1000 },
+      (_, i) =>
+        `-type t${i}() :: #{next := t${(i + 1) % 1000}() | nil, others := [t${i >> 1}()]${i === 999 ? more : ""}}.`,
+    );
+    const source = `-module(deep). -export([f/1]). ${types.join("\n")} -spec f(t0()) -> t0(). f(T) -> T.`;
+    return builds.compile(`deep${at}`, "deep.erl", source);
+  });
+  configure(route('"deep:f/1"'));
+  record(before!);
+
+  const findings = findingsOf(builds.contract(now!).text).get("f");
+  expect(findings).toEqual([
+    expect.stringContaining("argument 1, at deep.t999(), needs the new field :extra"),
+  ]);
+});
+
+it("reads the same contract from a running node", async () => {
+  const epmd = await startEpmd();
+  onTestFinished(() => epmd.stop());
+  const beam = await startBeam({
+    name: "billing@127.0.0.1",
+    cookie: "secret",
+    epmdPort: epmd.port,
+    args: ["-pa", small],
+  });
+  onTestFinished(() => beam.stop());
+  builds.write("cookie", "secret");
+  configure(route('"small:*"'));
+  record(small);
+
+  const access = ["--node", beam.node, "--cookie-file", "cookie", "--epmd-port", String(epmd.port)];
+  expect(builds.contract("small", "--check", ...access)).toMatchObject({ status: 0 });
 });
 
 it("--check writes nothing, and fails for a file that is missing or out of date", () => {
