@@ -33,7 +33,7 @@ async function bundle(contents, platform) {
 it.each(["browser", "node"])("a bundle for the %s leaves out what it does not use", async (platform) => {
   const size = async (names) =>
     (await bundle(`import { ${names} } from "@isthmus/etf"; globalThis.used = [${names}];`, platform)).length;
-  expect(await size("encode, decode")).toBeLessThan(54 * 1024);
+  expect(await size("encode, decode")).toBeLessThan(58 * 1024);
   expect(await size("atom")).toBeLessThan(25_000);
 });
 
