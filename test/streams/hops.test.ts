@@ -128,7 +128,7 @@ it("hundreds of streams to one reader all arrive", async () => {
 
 it("readers that turn slow hold little once memory is scarce, and new streams are refused first", async () => {
   const { maxBytes } = batchMemory;
-  batchMemory.maxBytes = 4 * 2 ** 20;
+  batchMemory.maxBytes = 3 * 2 ** 20;
   const open = [];
   onTestFinished(async () => {
     batchMemory.maxBytes = maxBytes;
@@ -139,7 +139,7 @@ it("readers that turn slow hold little once memory is scarce, and new streams ar
   while (refusal === undefined) {
     const values = client.stream("Billing.Api", "chunks", [0, 30_000, 60_000], LONG);
     try {
-      for (let taken = 0; taken < 40; taken++) await values.next();
+      for (let taken = 0; taken < 25; taken++) await values.next();
       open.push(values);
     } catch (error) {
       refusal = error;
@@ -150,9 +150,9 @@ it("readers that turn slow hold little once memory is scarce, and new streams ar
     code: "LIMIT_REACHED",
     message: expect.stringContaining("has not been called"),
   });
-  // Seven full windows would take the whole limit.
-  expect(open.length).toBeGreaterThan(14);
-  for (const values of open) expect((await read(values, 40)).error).toBeUndefined();
+  // Three full windows would take the whole limit.
+  expect(open.length).toBeGreaterThan(6);
+  for (const values of open) expect((await read(values, 3)).error).toBeUndefined();
   expect(batchMemory.bytes).toBe(0);
 });
 

@@ -48,3 +48,11 @@ it("a receiver has stopped after 2.5 s without progress, unless the bridge itsel
   connection.sent++;
   expect(readsAfter(3000, 13_000, 5000)).toBe(true);
 });
+
+it("a receiver that answers marks is reading, although the operating system takes nothing", () => {
+  const pace = new Pace({ sent: 0, unsent: 1 } as Connection, false);
+  for (let now = 0; now < 10_000; now += 10) {
+    pace.tick(now, Math.floor(now / 500));
+    expect(pace.isReading).toBe(true);
+  }
+});
