@@ -85,6 +85,10 @@ import { serve } from "${await clientOf(one, home)}";
 serve({ pid: () => process.pid, async *count({ args: [last] }) { for (let i = 1; i <= last; i++) yield i; } });
 END
 cat > run.exs <<'END'
+for source <- Path.wildcard("${join(worker, "../../../src")}/isthmus_stream_reader.erl") do
+  {:ok, module, code} = :compile.file(String.to_charlist(source), [:binary])
+  :code.load_binary(module, ~c"", code)
+end
 Kernel.ParallelCompiler.require(["${worker}.ex" | Path.wildcard("${worker}/*.ex")], return_diagnostics: true)
 pool = {Isthmus.Worker, name: Pool, command: ["node", "worker.mjs"], pool_size: 1, max_calls: 2}
 {:ok, _} = Supervisor.start_link([pool], strategy: :one_for_one)
