@@ -35,7 +35,7 @@ function compile(files: Readonly<Record<string, string>>): string {
     strict: true,
     noEmit: true,
     target: "es2023",
-    lib: ["es2023", "es2024.string", "esnext.disposable"],
+    lib: ["es2025", "esnext.disposable"],
     module: "nodenext",
     types: ["node"],
     typeRoots: [join(root, "node_modules/@types")],
@@ -260,7 +260,7 @@ it("names the atoms that an untrusted cluster needs and the file lacks, and fail
   web: { node: to_shop@127.0.0.1, cookie: the-cookie-of-the-web, clients: true, untrusted: true, atoms: [${atoms}] }
   shop: { node: to_web@127.0.0.1, cookie: the-cookie-of-the-shop }
 routes:
-  - { from: web, to: shop, function: "odd_types:save/1", nodes: "shop*", rate: { per_second: 10 } }
+  - { from: web, to: shop, function: "odd_types:save/1", structs: [Product], nodes: "shop*", rate: { per_second: 10 } }
 `,
     );
     return spawnSync(process.execPath, [command, "types", beam, "--config", file, ...flags], {
