@@ -318,7 +318,8 @@ export class Inputs extends RandomTerms {
         }
         this.u8(108);
         this.u32(1);
-        this.atom(this.pick(OPTIONS), 119);
+        if (this.once(3)) this.#context();
+        else this.atom(this.pick(OPTIONS), 119);
         this.u8(106);
         return;
       case "i":
@@ -338,6 +339,14 @@ export class Inputs extends RandomTerms {
         this.#small(Number(letter));
         return;
     }
+  }
+
+  /** Writes the option `{isthmus, Context}`, with any term as its context. */
+  #context(): void {
+    this.u8(104);
+    this.u8(2);
+    this.atom(text("isthmus"), 119);
+    this.some();
   }
 
   #small(value: number): void {

@@ -18,7 +18,8 @@ import { referenceIn, required } from "../required.ts";
 import { stateOf } from "../state-of.ts";
 import { endIfUnrouted } from "./function-streams.ts";
 import { countUntilEnd } from "./running-functions.ts";
-import { LINKED, MONITORED, type PendingSpawn } from "./spawn-request.ts";
+import { LINKED, MONITORED } from "./spawn-options.ts";
+import type { PendingSpawn } from "./spawn-request.ts";
 
 /**
  * Handles a spawn reply.

@@ -1,8 +1,8 @@
 // Writes an allowed spawn request, and records it until its reply comes (`spawn-reply.ts`).
 
 import type { Connection } from "@isthmus/core";
-import { type Signal, TermBody } from "@isthmus/core/channel";
-import { type Atom, atom, type Pid, type Reference, type Term, TermReader, Tuple } from "@isthmus/etf";
+import { type BodySource, TermBody } from "@isthmus/core/channel";
+import type { Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/internal";
 import { OPERATION } from "../../policy/operation.ts";
 import type { OpenStream } from "../boundary/open-calls.ts";
@@ -10,21 +10,29 @@ import { isProxy } from "../boundary/strict-boundary.ts";
 import type { Call } from "../calls/call.ts";
 import type { Direction } from "../cluster.ts";
 import { chargeNames } from "../context.ts";
-import { OWN_TERMS } from "../own/own-terms.ts";
 import type { PathParts } from "../path.ts";
 import type { NearSide } from "../relations/relation.ts";
 import { referenceIn } from "../required.ts";
 import { stateOf } from "../state-of.ts";
+import { type CallContext, contextOption, wrapped } from "./call-context.ts";
 import type { FunctionRequest } from "./function-request.ts";
 import type { FunctionRun } from "./function-run.ts";
 import { freeAlias } from "./function-streams.ts";
+import { LINK, MONITOR, MONITORED, type SpawnOptions } from "./spawn-options.ts";
 
-/** The flags in a spawn reply. */
-export const LINKED = 1;
-export const MONITORED = 2;
-const LINK = atom("link");
-const MONITOR = atom("monitor");
-const optionsReader = new TermReader({ ...OWN_TERMS, maxElements: 1024 });
+/**
+ * The options for each combination of flags. Without full trust no others are forwarded, so that a caller
+ * cannot set heap sizes or priorities.
+ */
+const OPTIONS = [[], [LINK], [MONITOR], [LINK, MONITOR]];
+const OPTION_BODIES = OPTIONS.map((options) => new TermBody().of(options));
+
+/** What has been found out about an allowed request. */
+export interface SpawnPermit {
+  readonly options: SpawnOptions;
+  /** Set if the route takes a context, and the caller has sent one. */
+  readonly callContext: CallContext | undefined;
+}
 
 /** A spawn request that has no reply yet. The reply may turn it into a monitor and a link. */
 export interface PendingSpawn extends Omit<NearSide, "address"> {
@@ -43,9 +51,10 @@ export function writeSpawnRequest(
   request: FunctionRequest,
   target: Connection,
   run: FunctionRun,
+  { options: given, callContext }: SpawnPermit,
 ): void {
   const { source, signal, direction, body, mirrored } = request;
-  const { translator, policy } = direction;
+  const { translator } = direction;
   const { budget, spawns } = stateOf(target);
   const module = mirrored?.names?.of(signal.module!) ?? signal.module!;
   budget.charge(direction.from, source.peer, module);
@@ -62,40 +71,51 @@ export function writeSpawnRequest(
     return;
   }
 
-  const relations = relationsOf(request);
-  const decodes = chargeNames(direction, source, target);
-  const options = policy.trusted
-    ? direction.token.copyInFull(signal, signal.optionsStart, signal.optionsEnd, decodes)
-    : OPTIONS[relations]!;
+  // The bridge next to the function applies its own list, and adds the wrapper. Only a BEAM can run that.
+  const isRelayed = direction.to.isRemote || target.peerIsBridge;
+  const withContext =
+    callContext && !isRelayed && target.isBeam ? wrapped(body, callContext, request.isCast) : undefined;
+  const relations = relationsOf(request, given);
+  const options = optionsToSend(request, target, given, relations, isRelayed ? callContext : undefined);
   const called = { module, function: signal.function!, arity: signal.arity };
   const leader = groupLeader(direction, target, signal.groupLeader);
   const token = context.calls.sending(request, target);
-  target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body, token);
+  target.signals.spawnRequest(refThere, watcherThere, leader, called, options, withContext ?? body, token);
 
   const { call } = request;
+  if (call !== undefined && callContext !== undefined) {
+    if (withContext !== undefined) call.context = callContext.pairs;
+    // A stream's reader has a timeout for each value, which we do not know.
+    if (call.streamAlias === undefined) call.timeoutMs = callContext.timeLeft;
+  }
   const stream = call && openStream(request, call, ref);
   spawns.set(key, { direction, source, watcher, ref, watcherThere, refThere, relations, call, run, stream });
   run.count(1);
   direction.from.limits.relations.count(source, 1);
 }
 
-/**
- * The options for each combination of flags. Without full trust no others are forwarded, so that a caller
- * cannot set heap sizes or priorities.
- */
-const OPTIONS = [[], [LINK], [MONITOR], [LINK, MONITOR]].map((options) => new TermBody().of(options));
-
 /** The flags of the link and the monitor that a request asks for, and may have. */
-function relationsOf({ signal, direction, operation }: FunctionRequest): number {
-  const options = optionsOf(signal);
-  if (direction.policy.trusted)
-    return (hasOption(options, LINK) ? LINKED : 0) | (hasOption(options, MONITOR) ? MONITORED : 0);
-
+function relationsOf({ direction, operation }: FunctionRequest, { plain, all }: SpawnOptions): number {
+  if (direction.policy.trusted) return all;
   // A link would let the caller kill the function halfway, so only `spawn` may have one.
-  const isLinked = operation === OPERATION.SPAWN && options.includes(LINK);
+  if (operation === OPERATION.SPAWN) return plain;
   // A cast has no result, and a monitor would show its failure without the boundary having built it.
-  const isMonitored = operation !== OPERATION.CAST && options.includes(MONITOR);
-  return (isLinked ? LINKED : 0) | (isMonitored ? MONITORED : 0);
+  return operation === OPERATION.CAST ? 0 : plain & MONITORED;
+}
+
+/** @param relayed the context for a further bridge */
+function optionsToSend(
+  { source, signal, direction }: FunctionRequest,
+  target: Connection,
+  given: SpawnOptions,
+  relations: number,
+  relayed: CallContext | undefined,
+): BodySource {
+  const decodes = chargeNames(direction, source, target);
+  if (relayed !== undefined) return new TermBody().of([...OPTIONS[relations]!, contextOption(relayed)]);
+  // A BEAM would refuse the context's option.
+  if (!direction.policy.trusted || given.contextAt > 0) return OPTION_BODIES[relations]!;
+  return direction.token.copyInFull(signal, signal.optionsStart, signal.optionsEnd, decodes);
 }
 
 function openStream(request: FunctionRequest, call: Call, monitor: Reference): OpenStream | undefined {
@@ -108,8 +128,12 @@ function openStream(request: FunctionRequest, call: Call, monitor: Reference): O
 }
 
 /** Says why a stream cannot start. Only its reader's monitor would tell us when to stop it. */
-export function faultOfStream(request: FunctionRequest, alias: Reference): string | undefined {
-  if (!optionsOf(request.signal).includes(MONITOR)) return "a stream needs its reader's monitor";
+export function faultOfStream(
+  request: FunctionRequest,
+  alias: Reference,
+  { plain }: SpawnOptions,
+): string | undefined {
+  if ((plain & MONITORED) === 0) return "a stream needs its reader's monitor";
   return freeAlias(request, alias) ? undefined : "the stream's alias is in use, or is not the reader's own";
 }
 
@@ -127,15 +151,4 @@ export function groupLeader(direction: Direction, target: Connection, asked: Pid
   if (!allowed) return local;
   const leader = translator.pid(asked);
   return policy.trusted || isProxy(direction, leader) ? leader : local;
-}
-
-function optionsOf({ bytes, optionsStart, optionsEnd, atomRefs }: Signal): readonly Term[] {
-  optionsReader.reset(bytes, optionsStart, optionsEnd, atomRefs);
-  const options = optionsReader.term();
-  return Array.isArray(options) ? options : [];
-}
-
-/** Whether the spawn options contain `name` or `{name, ...}`. */
-function hasOption(options: readonly Term[], name: Atom): boolean {
-  return options.some((one) => one === name || (one instanceof Tuple && one.elements[0] === name));
 }
