@@ -1,12 +1,15 @@
 // Sites, clients and workers can be upgraded one at a time, in any order. upgrade.nightly.test.ts rolls
 // a pool and two sites under load.
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { atom, connect } from "@isthmus/client";
+import { epmdResolver } from "@isthmus/epmd-client";
 import { describe, expect, it } from "vitest";
-import { start } from "../support/bridge-command.ts";
+import { command, start } from "../support/bridge-command.ts";
 import { freePort } from "../support/epmd.ts";
 import { requireOtp } from "../support/peers.ts";
 import { releasedSources } from "../support/released-command.ts";
-import { clientOf, ServiceScene } from "./service-scene.ts";
+import { clientOf, type Release, ServiceScene, served } from "./service-scene.ts";
 import { root, scratch, shell } from "./tools.ts";
 
 const PLAIN = "service_probe:plain/2";
@@ -103,4 +106,97 @@ END
 elixir run.exs`;
     expect(await shell(requireOtp(27), home, script)).toMatch(/stream: \[1, 2, 3\].*replaced/s);
   });
+});
+
+it("a context arrives once every part is new and the routes list it, and breaks nothing before", async () => {
+  const scene = await ServiceScene.start();
+  const [oldShop, newShop] = await Promise.all([
+    scene.node("shop1", { hasElixir: false, release: "previous" }),
+    scene.node("shop2", { hasElixir: false }),
+    scene.node("billing1"),
+  ]);
+  const port = await freePort();
+  const secret = "the secret of both sites";
+  const file = (name: string, keys: object) => ({
+    routes: [
+      {
+        from: "shop",
+        to: "billing",
+        function: PLAIN,
+        ...keys,
+        ...(name === "south" && { nodes: "billing*" }),
+      },
+    ],
+    ...(name === "south"
+      ? {
+          clusters: { billing: scene.cluster("billing"), shop: { site: "north" } },
+          trunk: { site: "south", listen: { host: "127.0.0.1", port }, sites: { north: { secret } } },
+        }
+      : {
+          clusters: { shop: scene.cluster("shop", 2), billing: { site: "south" } },
+          trunk: { site: "north", sites: { south: { connect: `ws://127.0.0.1:${port}/trunk`, secret } } },
+        }),
+  });
+  const call = `logger:set_process_metadata(#{tenant => acme}), isthmus_pool:try_call(service_probe, plain, [1, metadata], 60000)`;
+  const [KEYED, NOTHING] = [{ context: ["tenant"] }, "{ok,undefined}"];
+
+  for (const [north, south, arrives] of [
+    ["previous", "today", NOTHING],
+    ["today", "previous", NOTHING],
+    ["today", "today", '{ok,#{tenant => <<"acme">>}}'],
+  ] as const) {
+    const run = (name: string, release: Release) =>
+      scene.bridge(name, file(name, release === "today" ? KEYED : {}), release);
+    const bridges = await Promise.all([run("south", south), run("north", north)]);
+    for (const shop of [oldShop, newShop]) await served(shop, "plain");
+    expect([await oldShop.eval(call), await newShop.eval(call)]).toEqual([NOTHING, arrives]);
+
+    await Promise.all(bridges.map((bridge) => bridge.kill()));
+    for (const shop of [oldShop, newShop]) await served(shop, "plain", 0);
+  }
+});
+
+it("a client with a context calls through a bridge of the previous release", async () => {
+  const scene = await ServiceScene.start();
+  await scene.node("billing1");
+  const web = {
+    ...scene.cluster("web"),
+    epmd: { port: scene.epmdPort },
+    discovery: undefined,
+    clients: true,
+  };
+  const routes = [{ from: "web", to: "billing", function: PLAIN, nodes: "billing*" }];
+  await scene.bridge("a", { clusters: { web, billing: scene.cluster("billing") }, routes }, "previous");
+
+  const resolver = epmdResolver({ port: scene.epmdPort });
+  const options = {
+    cookie: "cookie_of_web",
+    resolver,
+    timeoutMs: 30_000,
+    context: () => ({ tenant: "acme" }),
+  };
+  await using billing = await connect("a_web@127.0.0.1", options);
+  expect(`${await billing.call("service_probe", "plain", [1, atom("metadata")])}`).toBe("undefined");
+});
+
+it("a route with a context names the package that its node lacks", async () => {
+  const scene = await ServiceScene.start();
+  const [shop] = await Promise.all([scene.node("shop1"), scene.node("billing1", { release: "previous" })]);
+  await shop.eval("{module, _} = code:ensure_loaded(isthmus_call)");
+  rmSync(join(scene.files.folder, "isthmus_call.beam"));
+  const clusters = { shop: scene.cluster("shop"), billing: scene.cluster("billing") };
+  const config = {
+    clusters,
+    routes: [{ from: "shop", to: "billing", function: PLAIN, nodes: "billing*", context: [] }],
+  };
+
+  const check = start([command, "check", "--connect", scene.configure("check", config)], { BRIDGE: "check" });
+  expect([await check.ended, check.output]).toEqual([1, expect.stringContaining("needs the Mix package")]);
+
+  const bridge = await scene.bridge("a", config);
+  await served(shop, "plain");
+  expect(await shop.eval("isthmus_pool:try_call(service_probe, plain, [1, metadata], 60000)")).toBe(
+    "{error,{failed,undef}}",
+  );
+  await expect.poll(() => bridge.output).toContain("isthmus_call:run/2");
 });

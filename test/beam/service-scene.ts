@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
@@ -10,7 +10,7 @@ import { type OtpRelease, requireOtp } from "../support/peers.ts";
 import { buildReleasedClient, buildReleasedCommand, releasedSources } from "../support/released-command.ts";
 import { root } from "./tools.ts";
 
-const ERLANG_SOURCES = ["beam/src/isthmus_pool.erl", "beam/src/isthmus_drain.erl"];
+const erlangSources = (home: string): string[] => globSync(join(home, "beam/src/*.erl"));
 const ELIXIR_SOURCES = ["beam/lib/isthmus/pool.ex", "beam/lib/isthmus/drain.ex"];
 
 export type Release = "today" | "previous";
@@ -37,7 +37,7 @@ export class ServiceScene {
     onTestFinished(() => epmd.stop());
     onTestFinished(() => scene.files.stop());
 
-    const sources = [...ERLANG_SOURCES, "test/beam/service_probe.erl"].map((path) => join(root, path));
+    const sources = [...erlangSources(root), join(root, "test/beam/service_probe.erl")];
     execFileSync(requireOtp(otp).erlc, ["-Werror", "-o", scene.files.folder, ...sources]);
     return scene;
   }
@@ -71,7 +71,7 @@ export class ServiceScene {
   #compile(home: string): string {
     const modules = join(home, "ebin");
     mkdirSync(modules, { recursive: true });
-    execFileSync(requireOtp(this.#otp).erlc, ["-o", modules, ...ERLANG_SOURCES], { cwd: home });
+    execFileSync(requireOtp(this.#otp).erlc, ["-o", modules, ...erlangSources(home)], { cwd: home });
     return modules;
   }
 

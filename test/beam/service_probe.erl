@@ -17,6 +17,7 @@ run(Id, Deed) ->
     act(Deed).
 
 act({echo, Value}) -> Value;
+act(metadata) -> logger:get_process_metadata();
 act({keep, Value}) -> persistent_term:put(kept, Value);
 act(kept) -> persistent_term:get(kept);
 act({sleep, Ms}) -> timer:sleep(Ms);

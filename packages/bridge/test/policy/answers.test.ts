@@ -169,7 +169,10 @@ describe("a fun in an answer", () => {
 });
 
 it.each([
-  ["{erpc, timeout}", "timeout", "erpc"],
+  ["{erpc, timeout}", "timeout", "unavailable"],
+  ["{erpc, badarg}", "badarg", "erpc"],
+  ["{exception, unavailable, []}", "unavailable", "unavailable"],
+  ["{exception, timeout, []}", "timeout", "exception"],
   ["{exception, undef, []}", "undef", "exception"],
   ["{exception, {exception, {badmatch, secret}, []}, []}", "badmatch", "exception"],
   [`{exception, ${KEY_ERROR}, []}`, "KeyError", "exception"],

@@ -3,6 +3,7 @@
 
 import { atom } from "@isthmus/etf";
 
+/** The names and limits of the protocol. */
 export const CALL_CONTEXT = {
   /** The spawn option `{isthmus, {TimeLeft, [{Key, Value}]}}`. */
   option: atom("isthmus"),

@@ -3,10 +3,12 @@
 
 import { type Atom, atom } from "@isthmus/etf";
 
+/** The reason that stands for any outage of the next hop. */
 export const UNAVAILABLE: Atom = atom("unavailable");
 
 /** How to look into a failure's reason, which a bridge has as bytes and a client as terms. */
 export interface ReasonReader<T> {
+  /** The term's text, if it is an atom. */
   atom(term: T): string | undefined;
   /** Undefined unless the term is a tuple with this element. */
   element(term: T, index: 0 | 1): T | undefined;
@@ -43,6 +45,7 @@ const ERPC_OUTAGES: ReadonlySet<string> = new Set([
 /** A task's crash and `Task.await` each wrap a failure as `{Reason, Details}`. */
 const MAX_WRAPPERS = 6;
 
+/** Whether a function's error or exit reason says that a call of its own has met an outage. */
 export function isOutageOfNextHop<T>(reader: ReasonReader<T>, reason: T): boolean {
   let inner: T | undefined = reason;
   for (let depth = 0; inner !== undefined && depth <= MAX_WRAPPERS; depth++) {
