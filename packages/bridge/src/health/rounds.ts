@@ -40,8 +40,11 @@ export class Rounds {
       this.#schedule();
     }
     if (ms === undefined) return;
-    const round = this.#rounds.get(ms) ?? { ms, polls: new Set(), due: nextMultiple(ms, this.#clock.now()) };
-    this.#rounds.set(ms, round);
+    const round = this.#rounds.getOrInsertComputed(ms, () => ({
+      ms,
+      polls: new Set(),
+      due: nextMultiple(ms, this.#clock.now()),
+    }));
     this.#roundOf.set(poll, round);
     if (round.polls.add(poll).size === 1) this.#schedule();
   }

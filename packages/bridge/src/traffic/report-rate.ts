@@ -31,8 +31,7 @@ export class ReportRate {
   /** Runs `report` if the route is within its rate, and otherwise counts the report as omitted. */
   limit(failed: Traffic, report: () => void, isListed = false): void {
     const route = failed.firstOfRoute;
-    const bucket = this.#ofRoutes.get(route) ?? new TokenBucket(REPORTS);
-    this.#ofRoutes.set(route, bucket);
+    const bucket = this.#ofRoutes.getOrInsertComputed(route, () => new TokenBucket(REPORTS));
 
     const now = this.#clock.now();
     if (bucket.tokens(now) < 1 + (isListed ? KEPT_FOR_OTHERS : 0)) {
@@ -49,8 +48,7 @@ export class ReportRate {
    */
   admitLarge(node: Connection, bytes: number): boolean {
     const { burstBytes: burst, bytesPerSecond: perSecond } = LARGE_REPORTS;
-    const bucket = this.#ofNodes.get(node) ?? new TokenBucket({ burst, perSecond });
-    this.#ofNodes.set(node, bucket);
+    const bucket = this.#ofNodes.getOrInsertComputed(node, () => new TokenBucket({ burst, perSecond }));
 
     const now = this.#clock.now();
     const cost = bytes * Math.max(1, this.poolSize());

@@ -22,8 +22,11 @@ export class NodeFailures {
         const key = `${route.to} ${node}`;
         const last = this.#nodes.get(key);
         const labels = { cluster: route.to, node };
-        const now = nodes.get(key) ?? { labels, total: last?.total ?? 0, byRoute: new Map() };
-        nodes.set(key, now);
+        const now = nodes.getOrInsertComputed(key, () => ({
+          labels,
+          total: last?.total ?? 0,
+          byRoute: new Map(),
+        }));
 
         const before = last?.byRoute.get(keyOf(route)) ?? 0;
         // A lower count has started again from zero.

@@ -23,8 +23,7 @@ export class NewNames {
     isConnected: (node: string) => boolean,
     logger: Logger,
   ): (node: string, limit: number) => boolean {
-    const allowance = this.#allowances.get(topology) ?? { used: 0 };
-    this.#allowances.set(topology, allowance);
+    const allowance = this.#allowances.getOrInsertComputed(topology, () => ({ used: 0 }));
 
     return (node, limit) => {
       const isFree = this.#known.has(node) || isConnected(node);

@@ -35,8 +35,13 @@ export async function init(given: readonly string[], options: AccessOptions): Pr
     );
     const fromFile = cookieFile === undefined ? "{ home: true }" : `{ file: ${quotedPath(cookieFile)} }`;
     const cookie = variable === undefined ? fromFile : `\${${variable}}`;
-    const cluster = clusters.get(id) ?? { id, cookie, nodes: [], skipped: [], processes: [] };
-    clusters.set(id, cluster);
+    const cluster = clusters.getOrInsertComputed(id, () => ({
+      id,
+      cookie,
+      nodes: [],
+      skipped: [],
+      processes: [],
+    }));
     const access = accessOf(
       options,
       variable === undefined ? userCookie(cookieFile, own) : process.env[variable]!,
