@@ -98,7 +98,7 @@ function withoutSecrets(value: unknown, depth: number): unknown {
   if (typeof value === "bigint") return value.toString();
   if (typeof value !== "object" || value === null) return value;
   if (depth >= MAX_DEPTH) return "[...]";
-  if (value instanceof Error) return withoutSecrets({ ...stdSerializers.err(value) }, depth + 1);
+  if (Error.isError(value)) return withoutSecrets({ ...stdSerializers.err(value) }, depth + 1);
   if (Array.isArray(value)) return value.map((item) => withoutSecrets(item, depth + 1));
   if ("toJSON" in value && typeof value.toJSON === "function") return value;
   return Object.fromEntries(

@@ -91,10 +91,10 @@ export class NatsWire implements Wire {
 
 /** Creates the error for a trunk connection whose underlying NATS connection has ended. */
 export function natsClosed(cause: unknown): IsthmusError {
-  const why = cause instanceof Error ? `: ${cause.message}` : "";
+  const why = Error.isError(cause) ? `: ${cause.message}` : "";
   return trunkError(
     "TRUNK_BROKEN",
     `The connection to NATS ended${why}.`,
-    cause instanceof Error ? { cause } : {},
+    Error.isError(cause) ? { cause } : {},
   );
 }

@@ -54,7 +54,7 @@ function pathToRoot(
       if (signer !== undefined) path.add(signer);
     }
   } catch {
-    // Deno 2.5 has these methods, but they throw.
+    // `publicKey` throws for a kind of key that OpenSSL does not know.
     return [];
   }
   return [...path];
@@ -98,6 +98,6 @@ function certificatesIn(pem: Pem): X509Certificate[] {
   return pemCertificates(pem).filter((one) => one !== undefined);
 }
 
-function validityOf({ validFrom, validTo }: X509Certificate): Validity {
-  return { from: new Date(validFrom), to: new Date(validTo) };
+function validityOf({ validFromDate, validToDate }: X509Certificate): Validity {
+  return { from: validFromDate, to: validToDate };
 }

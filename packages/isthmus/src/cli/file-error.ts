@@ -4,8 +4,9 @@ import { isthmusError } from "../errors.ts";
 
 /** Turns a failure of the file system into an error for the user. @returns undefined for any other error */
 export function asFileError(error: unknown): IsthmusError | undefined {
-  const { errno, path } =
-    error instanceof Error ? (error as NodeJS.ErrnoException) : ({} as NodeJS.ErrnoException);
+  const { errno, path } = Error.isError(error)
+    ? (error as NodeJS.ErrnoException)
+    : ({} as NodeJS.ErrnoException);
   if (errno === undefined || path === undefined) return undefined;
 
   const [, reason = `error ${errno}`] = getSystemErrorMap().get(errno) ?? [];

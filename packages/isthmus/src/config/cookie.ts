@@ -88,7 +88,7 @@ export function resolvePath(path: string, { file, env }: Pick<CookieSource, "fil
 export function isMissing(error: unknown): error is IsthmusError {
   if (!isIsthmusError(error) || error.code !== "COOKIE_FILE_UNREADABLE") return false;
   const { cause } = error;
-  return cause instanceof Error && "code" in cause && cause.code === "ENOENT";
+  return Error.isError(cause) && "code" in cause && cause.code === "ENOENT";
 }
 
 function hasControlCharacter(value: string): boolean {

@@ -5,8 +5,10 @@
 // that Kubernetes swaps. The watcher records each file's metadata just before the file is read. After a
 // failed reload, it also watches the files that the reload tried to read. Fixing or creating one of those
 // files triggers another attempt.
+
 import { statSync } from "node:fs";
 import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
+import { messageOf } from "@isthmus/wire/internal";
 
 export interface ReloadsOptions {
   /**
@@ -124,7 +126,7 @@ export class Reloads {
     } catch (error) {
       // even after an unexpected error, the old configuration stays active
       const code = isIsthmusError(error) ? error.code : "UNEXPECTED";
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#refused = { at: new Date().toISOString(), code, reason };
       logger.error(isIsthmusError(error) ? { code, reason } : { err: error }, "configuration not reloaded");
       return false;

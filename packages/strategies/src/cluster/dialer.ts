@@ -245,7 +245,7 @@ export function describeFailure({ code, message, cause, context }: IsthmusError)
   const { dialed } = context;
   if (typeof dialed === "string") return `At ${dialed}: ${message}`;
 
-  const hasSystemCause = (code === "NO_CONNECTION" || code === "EPMD_UNREACHABLE") && cause instanceof Error;
+  const hasSystemCause = (code === "NO_CONNECTION" || code === "EPMD_UNREACHABLE") && Error.isError(cause);
   return hasSystemCause ? `${message} (${cause.message})` : message;
 }
 
