@@ -26,9 +26,8 @@ export class Outstanding {
     if (batch.count === 0) return this.#earlier;
 
     this.#batch = new Batch();
-    const own = new Promise<void>((resolve) => {
-      batch.onEmpty = resolve;
-    });
+    const { promise: own, resolve } = Promise.withResolvers<void>();
+    batch.onEmpty = resolve;
     this.#earlier = this.#earlier.then(() => own);
     return this.#earlier;
   }
