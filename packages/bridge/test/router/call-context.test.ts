@@ -206,3 +206,10 @@ it.each([
 ])("refuses a context for %s", async (_, routes, message) => {
   await expect(start({ routes })).rejects.toThrow(message);
 });
+
+it("refuses a request with more spawn options than it will read", async () => {
+  const { cross } = await start({ untrusted: { shop: {} } });
+  const options = (count) => Array.from({ length: count }, (_, i) => atom(`option${i}`));
+  expect(await cross("plain", options(1000))).toBeDefined();
+  expect(await cross("plain", options(1024))).toBeUndefined();
+});
