@@ -33,6 +33,12 @@ defmodule Billing.Api do
   def in_task(name, args), do: Task.async(fn -> relay(name, args, 60_000) end) |> Task.await(:infinity)
   def bound(name, args), do: (Isthmus.Call.stop_with_caller(); relay(name, args, 600_000))
   def bound_task(name, args), do: (Isthmus.Call.stop_with_caller(); in_task(name, args))
+  def bound_apart(name, args) do
+    Isthmus.Call.stop_with_caller()
+    me = self()
+    Task.start(fn -> send(me, relay(name, args, 60_000)) end)
+    receive do value -> value end
+  end
   def passes_on(id), do: (Isthmus.Call.stop_with_caller(); Isthmus.Stream.from(Pool.stream(Pricing.Api, :quiet, [id], :infinity)))
 
   # The stream is read by a process that knows nothing of this one.

@@ -16,7 +16,7 @@ import { root } from "./tools.ts";
 const KEYS = ["request_id", "tenant"];
 const LONG = { timeoutMs: 60_000 };
 const KEYED =
-  "hello/0 seen/0 time_left/0 note/1 logs/1 crash/1 crashes/1 relay/3 in_erlang/2 in_task/2 bound/2 bound_task/2 passes_on/1 elsewhere/1 pay/1";
+  "hello/0 seen/0 time_left/0 note/1 logs/1 crash/1 crashes/1 relay/3 in_erlang/2 in_task/2 bound/2 bound_task/2 bound_apart/2 passes_on/1 elsewhere/1 pay/1";
 const OTP = inTurn([25, 27, 29])[0];
 
 const scene = new StreamScene();
@@ -148,6 +148,8 @@ describe.each(["web", "direct"])("a %s client", (name) => {
     ])
       expect(await call(fun, args, timed)).toSatisfy((ms) => ms > 0 && ms <= 50_000);
     expect(await call("relay", ["time_left", [], 600_000], timed)).toBeGreaterThan(50_000);
+    // A task without a link outlives the function.
+    expect(await call("bound_apart", ["time_left", []], timed)).toBeGreaterThan(50_000);
   });
 
   it("sends no request whose time is up", async () => {
