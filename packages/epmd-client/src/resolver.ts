@@ -19,9 +19,9 @@ export interface NodeEndpoint {
 
 /** Limits how long a resolver may take. */
 export interface ResolveOptions {
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** The timeout, in milliseconds. Default 5000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Finds the address of a node. Rejects with `NODE_NOT_REGISTERED` when the node is unknown. */
@@ -33,11 +33,11 @@ const SHOWN = 5;
 /** Which epmd {@link epmdResolver} asks. */
 export interface EpmdResolverOptions {
   /** epmd's port on every host. Default `ERL_EPMD_PORT`, or 4369. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /** Set to 4 or 6 to use only IPv4 or only IPv6. */
-  readonly family?: 4 | 6;
+  readonly family?: 4 | 6 | undefined;
   /** The host to query and connect to, instead of the host in the node's name. */
-  readonly host?: string;
+  readonly host?: string | undefined;
 }
 
 /**
@@ -86,7 +86,7 @@ function withPortAdvice(error: unknown): never {
 
 /** A node's address for {@link staticResolver}. `host` defaults to the host in the node name. */
 export interface StaticEndpoint {
-  readonly host?: string;
+  readonly host?: string | undefined;
   readonly port: number;
 }
 

@@ -78,7 +78,7 @@ export function sharedGroups({ scope, groups }) {
 
 /**
  * Says which topics of a PubSub cross, such as `the topics orders:* except orders:draft:*`.
- * @param {{ topics?: readonly string[], exceptTopics?: readonly string[] }} entry
+ * @param {{ topics?: readonly string[] | undefined, exceptTopics?: readonly string[] | undefined }} entry
  */
 export function crossingTopics({ topics, exceptTopics = [] }) {
   const some =

@@ -7,9 +7,9 @@ export interface LogOptions {
   /** `auto`: `pretty` on a terminal, `json` otherwise. */
   readonly format: "auto" | "json" | "pretty";
   /** @default standard output */
-  readonly stream?: { write(line: string): unknown; readonly isTTY?: boolean };
+  readonly stream?: { write(line: string): unknown; readonly isTTY?: boolean } | undefined;
   /** @default process.env */
-  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
 /** The value of a key that matches this pattern is never logged, however deeply it is nested. */

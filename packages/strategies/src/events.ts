@@ -76,15 +76,15 @@ export type ClusterListener = (event: ClusterEvent) => void;
 /** Controls how an event stream starts, buffers and ends. */
 export interface EventStreamOptions {
   /** Aborting this signal ends the stream. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * How many events may wait for a slow reader. Beyond this limit, the oldest events are replaced by one
    * `overflow` event.
    * @default 1000
    */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Whether to start with a `nodeup` for every connected node. @default false */
-  readonly snapshot?: boolean;
+  readonly snapshot?: boolean | undefined;
 }
 
 /** The events that a stream's reader has not consumed yet. */

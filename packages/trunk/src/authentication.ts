@@ -17,9 +17,9 @@ export interface CredentialOptions {
    * A random secret of at least 16 bytes that both sites share. The secret is never sent. Each side only
    * proves that it knows the secret.
    */
-  readonly secret?: string | Buffer;
+  readonly secret?: string | Buffer | undefined;
   /** Whether the remote site must present a TLS certificate that contains its site name. @default false */
-  readonly certificate?: boolean;
+  readonly certificate?: boolean | undefined;
 }
 
 /** {@link CredentialOptions} after validation. */

@@ -71,7 +71,7 @@ export interface DialingOptions extends Introduction {
   /** See `DialOptions.onPeer`. */
   readonly onPeer?: ((site: string) => void) | undefined;
   /** See `SessionRequest.replace`. */
-  readonly replace?: boolean;
+  readonly replace?: boolean | undefined;
   readonly link: string;
   readonly credentials: Credentials;
   readonly resume: Resumption | undefined;
@@ -82,7 +82,7 @@ export interface DialingOptions extends Introduction {
   readonly connectedTo?: () => Buffer | undefined;
   readonly certificateNames: readonly string[] | undefined;
   /** The protocol versions to offer. @default {@link TRUNK_VERSIONS} */
-  readonly versions?: readonly TrunkVersion[];
+  readonly versions?: readonly TrunkVersion[] | undefined;
 }
 
 /** The dialing side, which sends HELLO, PROOF and READY. */
@@ -182,7 +182,7 @@ export interface AcceptingOptions {
   readonly decoy?: ((site: string, link: string) => Buffer) | undefined;
   readonly certificateNames: readonly string[] | undefined;
   /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
-  readonly versions?: readonly TrunkVersion[];
+  readonly versions?: readonly TrunkVersion[] | undefined;
 }
 
 /** The accepting side, which sends HELLO and WELCOME. */

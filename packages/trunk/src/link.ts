@@ -43,7 +43,7 @@ export interface LinkOptions extends CredentialOptions {
    * Distinguishes several links between the same two sites. Both sites must use the same name.
    * @default "main"
    */
-  readonly link?: string;
+  readonly link?: string | undefined;
   /**
    * Called when a session starts. The stream delivers each byte once and in order, across reconnections. The
    * stream is closed with an error when the session is lost. End or destroy the stream to start a new
@@ -52,8 +52,8 @@ export interface LinkOptions extends CredentialOptions {
    */
   readonly onSession: (stream: Duplex, metadata: Buffer) => void;
   /** Up to 1 KiB of data to pass to the remote site's `onSession`. @default empty */
-  readonly metadata?: Buffer;
-  readonly limits?: Partial<TrunkLimits>;
+  readonly metadata?: Buffer | undefined;
+  readonly limits?: Partial<TrunkLimits> | undefined;
 }
 
 /** What an authenticated peer asks for. */

@@ -21,7 +21,7 @@ export interface NatsDialerOptions extends NatsOptions {
   readonly site: string;
   readonly peer: string;
   /** Loads the NATS client library. @default loads the npm package `@nats-io/transport-node` */
-  readonly load?: () => Promise<NatsPackage>;
+  readonly load?: (() => Promise<NatsPackage>) | undefined;
 }
 
 /**

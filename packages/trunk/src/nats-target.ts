@@ -14,9 +14,9 @@ export interface NatsOptions {
    * `user:password@` or `token@` in an address overrides the options below.
    */
   readonly servers: string | readonly string[];
-  readonly token?: string;
-  readonly user?: string;
-  readonly password?: string;
+  readonly token?: string | undefined;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
   /** PEM certificates and key. If this is set, the connection must be encrypted. */
   readonly tls?: {
     readonly ca?: string;
@@ -29,7 +29,7 @@ export interface NatsOptions {
     readonly handshakeFirst?: boolean;
   };
   /** The prefix of all subjects. @default "isthmus.trunk" */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
 }
 
 /** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */

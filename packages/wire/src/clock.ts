@@ -23,12 +23,12 @@ export interface TimerOptions {
    * Whether the timer keeps the process running. Set it when the program is awaiting the result.
    * @default false
    */
-  readonly keepAlive?: boolean;
+  readonly keepAlive?: boolean | undefined;
   /**
    * Whether to read pending input before the callback runs. Set it for a deadline. If the program was busy,
    * the answer may have arrived in time and still be unread. @default false
    */
-  readonly afterInput?: boolean;
+  readonly afterInput?: boolean | undefined;
 }
 
 /**

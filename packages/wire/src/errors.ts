@@ -9,7 +9,7 @@ export interface IsthmusErrorOptions {
    * Details for the log, such as node names, limits and offsets. Never put cookies, tokens or message
    * contents here.
    */
-  readonly context?: Readonly<Record<string, unknown>>;
+  readonly context?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /**

@@ -7,9 +7,9 @@ import { limitAdvice } from "./system-limits.ts";
 export interface UserFileOptions {
   readonly maxBytes: number;
   /** Whether to refuse a file that other users can access. */
-  readonly checkPermissions?: boolean;
+  readonly checkPermissions?: boolean | undefined;
   /** Whether the file may be a pipe, as in `<(pass show prod)`. Reading then waits for its writer. */
-  readonly allowsPipe?: boolean;
+  readonly allowsPipe?: boolean | undefined;
 }
 
 /** A file that a user has named. */

@@ -23,7 +23,7 @@ export async function nodesChanged(
     [true, [new Tuple([atom("node_type"), atom("all")])]],
     [atom("erlang"), atom("exit"), [CHANGED]],
   ];
-  const options = { timeoutMs: Number.POSITIVE_INFINITY, ...(signal === undefined ? {} : { signal }) };
+  const options = { timeoutMs: Number.POSITIVE_INFINITY, signal };
   try {
     await own.processes.erpc.call(node, "lists", "zipwith", [APPLY, funs, args], options);
     return false;

@@ -10,9 +10,9 @@ export interface TracingOptions {
    * decides instead.
    * @default 0.01
    */
-  readonly sample?: number;
+  readonly sample?: number | undefined;
   /** Where spans are exported. @default none, so the slowest calls appear only in the bridge's status */
-  readonly otlp?: OtlpOptions;
+  readonly otlp?: OtlpOptions | undefined;
 }
 
 /** A collector that accepts OTLP as JSON over HTTP. */
@@ -20,18 +20,18 @@ export interface OtlpOptions {
   /** The full URL, such as `http://collector:4318/v1/traces`. */
   readonly url: string;
   /** Headers for each request, such as an API key. They are never logged. @default none */
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Resource attributes, which apply to all spans. @default `service.name` is `isthmus` */
-  readonly resource?: Readonly<Record<string, string>>;
+  readonly resource?: Readonly<Record<string, string>> | undefined;
   /** @default false */
-  readonly gzip?: boolean;
+  readonly gzip?: boolean | undefined;
   /** How long one request may take. @default 10000 */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Certificates for an `https` URL.
    * @default the system's certificate authorities, and no client certificate
    */
-  readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key">;
+  readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key"> | undefined;
 }
 
 /** The default of {@link TracingOptions.sample}. */

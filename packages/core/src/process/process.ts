@@ -32,26 +32,26 @@ export interface SpawnOptions {
    * {@link raise} to choose the reason. Other errors become `{js_error, Message}`. The process does not wait
    * for the promise before it handles the next message.
    */
-  readonly onMessage?: (message: Term, process: Process) => unknown;
+  readonly onMessage?: ((message: Term, process: Process) => unknown) | undefined;
   /** Called once, when the process has exited. */
-  readonly onExit?: (reason: Term, process: Process) => void;
+  readonly onExit?: ((reason: Term, process: Process) => void) | undefined;
   /** The name to register the process under. */
-  readonly name?: string | Atom;
+  readonly name?: string | Atom | undefined;
   /** See {@link Process.trapExit}. @default false */
-  readonly trapExit?: boolean;
+  readonly trapExit?: boolean | undefined;
   /**
    * By default, the binaries in a message are views of the received chunk. They stay valid, but keep the
    * whole chunk in memory (up to 64 KiB, or the size of the message). Set this to true to copy each message
    * first, which is useful if the process keeps small parts of messages.
    * @default false
    */
-  readonly copyBinaries?: boolean;
+  readonly copyBinaries?: boolean | undefined;
   /**
    * Leaves messages from other nodes encoded. `onMessage` gets a `TermReader` positioned at the message, and
    * the connection.
    * @internal
    */
-  readonly encoded?: boolean;
+  readonly encoded?: boolean | undefined;
   /** Makes the binaries and maps of the messages from other nodes. @internal */
   readonly builder?: TermBuilder | undefined;
   /**
@@ -59,17 +59,17 @@ export interface SpawnOptions {
    * @param head the first elements of the message's tuple, up to the first one that contains other terms
    * @internal
    */
-  readonly onRefused?: (head: readonly Term[], node: string) => void;
+  readonly onRefused?: ((head: readonly Term[], node: string) => void) | undefined;
   /**
    * Called when the node begins to drain. Servers keep accepting requests until the promise has resolved.
    * @internal
    */
-  readonly onDrain?: () => Promise<void>;
+  readonly onDrain?: (() => Promise<void>) | undefined;
   /** The maximum number of messages in the mailbox, 1 or more. @default 10000 */
-  readonly mailboxLimit?: number;
+  readonly mailboxLimit?: number | undefined;
   /** @default "drop" */
-  readonly mailboxOverflow?: MailboxOverflow;
-  readonly groupLeader?: Pid;
+  readonly mailboxOverflow?: MailboxOverflow | undefined;
+  readonly groupLeader?: Pid | undefined;
 }
 
 /**
@@ -100,13 +100,13 @@ export type AliasMode = "explicit" | "demonitor" | "reply";
 /** How a monitor reports an exit, and whether it is also an alias. */
 export interface MonitorOptions {
   /** Called instead of sending the `'DOWN'` message. */
-  readonly onDown?: (down: Down) => void;
+  readonly onDown?: ((down: Down) => void) | undefined;
   /**
    * Makes the monitor's reference an alias for this process, like the `alias` option of `erlang:monitor/3`.
    */
-  readonly alias?: AliasMode;
+  readonly alias?: AliasMode | undefined;
   /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
-  readonly onMessage?: (message: Term) => void;
+  readonly onMessage?: ((message: Term) => void) | undefined;
   /** Makes the binaries and maps of those messages. @internal */
   readonly builder?: TermBuilder | undefined;
 }
@@ -114,9 +114,9 @@ export interface MonitorOptions {
 /** How long an alias is active, and which handler receives its messages. */
 export interface AliasOptions {
   /** Deactivate the alias after its first message. @default false */
-  readonly once?: boolean;
+  readonly once?: boolean | undefined;
   /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
-  readonly onMessage?: (message: Term) => void;
+  readonly onMessage?: ((message: Term) => void) | undefined;
 }
 
 /**

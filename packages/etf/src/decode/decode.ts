@@ -12,11 +12,11 @@ export interface DecodeOptions extends TermReaderOptions {
    * Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default this tag is
    * rejected.
    */
-  readonly local?: boolean;
+  readonly local?: boolean | undefined;
   /** The atoms that ATOM_CACHE_REF refers to. */
-  readonly atomRefs?: readonly Atom[];
+  readonly atomRefs?: readonly Atom[] | undefined;
   /** Makes the binaries and maps. @internal */
-  readonly builder?: TermBuilder;
+  readonly builder?: TermBuilder | undefined;
 }
 
 const VERSION = 131;

@@ -11,7 +11,7 @@ export interface EncodeOptions {
    * Compresses the term with zlib if that makes it smaller. Pass true for level 6, or a level from 1 to 9.
    * The default is false.
    */
-  readonly compressed?: boolean | number;
+  readonly compressed?: boolean | number | undefined;
   /**
    * Compresses to the zlib format, such as `deflate` from pako or `zlibSync` from fflate. A browser needs
    * this for `compressed`. The default is `node:zlib`.
@@ -23,9 +23,9 @@ export interface EncodeOptions {
    * and the short port format where possible. Every release can read the old and the new format. The default
    * is the new format.
    */
-  readonly otpRelease?: number;
+  readonly otpRelease?: number | undefined;
   /** The maximum nesting depth. A deeper term fails with `ETF_DEPTH_LIMIT`. The default is 1,000,000. */
-  readonly maxDepth?: number;
+  readonly maxDepth?: number | undefined;
 }
 
 const VERSION = 131;

@@ -22,42 +22,42 @@ import { EncodedTerm, FIRST_ATOM } from "./encoded-term.ts";
 /** How a {@link TermWriter} uses memory, and which format it writes. */
 export interface TermWriterOptions {
   /** The size in bytes of each output buffer (slab) that the writer allocates. The default is 64 KiB. */
-  readonly slabBytes?: number;
+  readonly slabBytes?: number | undefined;
   /**
    * The maximum nesting depth (`ETF_DEPTH_LIMIT`). The default is 1,000,000, which in practice only a cyclic
    * term reaches.
    */
-  readonly maxDepth?: number;
+  readonly maxDepth?: number | undefined;
   /**
    * Writes atoms in Latin-1 (ATOM_EXT) where possible, as `term_to_binary/1` did before OTP 26. This is not
    * allowed on a distribution connection.
    */
-  readonly latin1Atoms?: boolean;
+  readonly latin1Atoms?: boolean | undefined;
   /**
    * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. A node without the V4_NC flag
    * cannot read ports in the newer format.
    */
-  readonly shortPorts?: boolean;
+  readonly shortPorts?: boolean | undefined;
   /**
    * Binaries and byte ranges of this size or more are attached to the output by reference instead of being
    * copied. {@link TermWriter.takeParts} returns the original bytes, so do not change them until the output
    * has been sent. By default everything is copied.
    */
-  readonly attachBytes?: number;
+  readonly attachBytes?: number | undefined;
   /**
    * Lets the caller free large copies early. With {@link TermWriter.copiesBinaries}, a large binary is copied
    * into its own buffer instead of the slab, and that buffer is passed to this function. The caller can free
    * it once the output has been sent.
    * @internal
    */
-  readonly onLargeCopy?: (copy: Buffer) => void;
+  readonly onLargeCopy?: ((copy: Buffer) => void) | undefined;
   /**
    * Asked before a large binary is copied for `onLargeCopy`. If it returns true, the binary is borrowed
    * instead. Before the binary can change, the caller must then either send the output or call
    * {@link TermWriter.copyBorrowed}.
    * @internal
    */
-  readonly mayBorrow?: () => boolean;
+  readonly mayBorrow?: (() => boolean) | undefined;
 }
 
 /** A part of the output that refers to the caller's bytes instead of being copied into the slab. */

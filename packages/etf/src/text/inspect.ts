@@ -25,18 +25,18 @@ import { TextBuilder } from "./text-builder.ts";
 /** Options that control how a term is printed. */
 export interface InspectOptions {
   /** The language whose syntax is printed. The default is `"erlang"`. */
-  readonly syntax?: TermSyntax;
+  readonly syntax?: TermSyntax | undefined;
   /** The maximum length. Longer text is truncated and ends with `...`. By default there is no limit. */
-  readonly maxLength?: number;
+  readonly maxLength?: number | undefined;
   /** Leaves out the spaces after commas and around `|`, as `io:format` does. The default is false. */
-  readonly compact?: boolean;
+  readonly compact?: boolean | undefined;
   /** Always prints lists and binaries as numbers, as `~w` does. The default is false. */
-  readonly numeric?: boolean;
+  readonly numeric?: boolean | undefined;
   /**
    * Prints a list of any printable Unicode characters as a string, as with `erl +pc unicode`. By default,
    * only Latin-1 lists are printed as strings.
    */
-  readonly unicode?: boolean;
+  readonly unicode?: boolean | undefined;
   /**
    * Called for the term and each of its parts. If it returns a string, that string is printed instead. Use it
    * to hide secrets.

@@ -13,7 +13,7 @@ import { TextScanner } from "./scanner.ts";
 /** Which language's syntax to parse. */
 export interface ParseOptions {
   /** The language that the text is written in. The default is `"erlang"`. */
-  readonly syntax?: TermSyntax;
+  readonly syntax?: TermSyntax | undefined;
 }
 
 /** The nesting limit, which is plenty for literals that people write by hand. */

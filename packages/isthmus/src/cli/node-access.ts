@@ -7,14 +7,14 @@ import { decodePem } from "../config/named-file.ts";
 import { type NodeAccess, userCookie } from "../running-node.ts";
 
 export interface AccessOptions {
-  readonly cookieFile?: string;
-  readonly host?: string;
-  readonly port?: number;
-  readonly epmdPort?: number;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly tlsServerName?: string;
+  readonly cookieFile?: string | undefined;
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+  readonly epmdPort?: number | undefined;
+  readonly tlsCa?: string | undefined;
+  readonly tlsCert?: string | undefined;
+  readonly tlsKey?: string | undefined;
+  readonly tlsServerName?: string | undefined;
 }
 
 /** @throws IsthmusError if the cookie or a TLS file cannot be read */

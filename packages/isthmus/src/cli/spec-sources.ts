@@ -8,8 +8,8 @@ import { type BeamSource, beamFiles, beamsOfNode } from "../types/generate.ts";
 import { type AccessOptions, accessOf } from "./node-access.ts";
 
 export interface SourceOptions extends AccessOptions {
-  readonly node?: string;
-  readonly lib?: readonly string[];
+  readonly node?: string | undefined;
+  readonly lib?: readonly string[] | undefined;
 }
 
 /** Runs `use` with the modules in files, or with those of a running node. */

@@ -24,8 +24,8 @@ export interface RunOptions extends Access {
   readonly tickSeconds: number;
   readonly slow: boolean;
   readonly dangerous: boolean;
-  readonly onStart?: (node: NodeFacts) => void;
-  readonly onResult?: (result: Result) => void;
+  readonly onStart?: ((node: NodeFacts) => void) | undefined;
+  readonly onResult?: ((result: Result) => void) | undefined;
 }
 
 /** What we learn about the node before the first case. */

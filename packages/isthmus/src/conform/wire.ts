@@ -14,13 +14,13 @@ export class Closed extends Deviation {
 /** The framing and limits of a {@link Wire}. */
 export interface WireOptions {
   /** The size in bytes of the length prefix of handshake messages. Over TLS, the size is 4. @default 2 */
-  readonly lengthBytes?: 2 | 4;
+  readonly lengthBytes?: 2 | 4 | undefined;
   /** How long to wait for the node to answer. @default no limit */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The size limit for incoming messages. A larger message throws a {@link Deviation}. @default no limit */
-  readonly maxBytes?: number;
+  readonly maxBytes?: number | undefined;
   /** Called with the bytes of every message, in both directions. */
-  readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
+  readonly record?: ((from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void) | undefined;
 }
 
 /** Reads and writes length-prefixed messages on a socket. */

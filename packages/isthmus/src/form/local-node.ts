@@ -15,7 +15,7 @@ export interface LocalNodeOptions {
   readonly logger: Logger;
   readonly clock: Clock;
   /** How often to poll the node's connections, in milliseconds. @default 5000 */
-  readonly intervalMs?: number;
+  readonly intervalMs?: number | undefined;
 }
 
 /** Receives the state of the local node. */

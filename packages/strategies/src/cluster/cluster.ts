@@ -16,13 +16,13 @@ import { type ParsedTopology, readTopology, type TopologySpecification } from ".
 /** The topologies to start, and the settings that they share. */
 export interface ClusterOptions extends ConnectingOptions, Connector {
   /** The topologies by name, like libcluster's `topologies`. */
-  readonly topologies?: Readonly<Record<string, TopologySpecification>>;
+  readonly topologies?: Readonly<Record<string, TopologySpecification>> | undefined;
   /**
    * The default `compat` setting for topologies. If it is true and `backoff` is not set, connection attempts
    * are retried every `intervalMs`.
    * @default false
    */
-  readonly compat?: boolean;
+  readonly compat?: boolean | undefined;
 }
 
 /** The state of a cluster. */

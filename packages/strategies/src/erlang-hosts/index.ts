@@ -39,7 +39,7 @@ export const erlangHosts = defineStrategy({
   options: OPTIONS,
   create({ file, names, pollingInterval: intervalMs, hostTimeout, epmdPort: port }) {
     return pollingStrategy(({ logger, clock }) => {
-      const epmd = { timeoutMs: hostTimeout, clock, ...(port === undefined ? {} : { port }) };
+      const epmd = { timeoutMs: hostTimeout, clock, port };
       const hosts = new HostsRound(logger, (host, signal) =>
         registeredNodes({ ...epmd, host, signal }, host, names),
       );

@@ -22,7 +22,7 @@ export interface KubernetesApiOptions {
   /** The folder of the service account. @default "/var/run/secrets/kubernetes.io/serviceaccount" */
   readonly serviceAccountPath?: string | undefined;
   /** The timeout for a whole response, in milliseconds. @default 15000 */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** How soon the caller may abort a request, if that is sooner than `timeoutMs`. @internal */
   readonly abortsAfterMs?: number | undefined;
   /** The advice in errors, for a caller that is not a strategy. @internal */

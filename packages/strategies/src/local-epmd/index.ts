@@ -26,7 +26,7 @@ export const localEpmd = defineStrategy({
   name: "local-epmd",
   options: OPTIONS,
   create({ names, host, epmdHost, epmdPort: port, pollingInterval: intervalMs, timeout: timeoutMs }) {
-    const epmd = { host: epmdHost, timeoutMs, ...(port === undefined ? {} : { port }) };
+    const epmd = { host: epmdHost, timeoutMs, port };
     return pollingStrategy(({ self, clock, assumeHost }) => {
       const nodesHost = host ?? assumeHost?.() ?? ownHost(self);
       return {

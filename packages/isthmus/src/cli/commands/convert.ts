@@ -7,14 +7,14 @@ import { type AccessOptions, accessOf } from "../node-access.ts";
 /** The flags of `isthmus convert`. */
 export interface ConvertOptions extends AccessOptions {
   /** The file to write, which must not exist. @default standard output */
-  readonly out?: string;
+  readonly out?: string | undefined;
   /**
    * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME`
    * alone says that the variable is not set.
    */
   readonly env: readonly string[];
   /** A running node to read the configuration from, instead of a file. */
-  readonly node?: string;
+  readonly node?: string | undefined;
 }
 
 /**
