@@ -118,7 +118,7 @@ describe("a group with one process for all members", () => {
         from: ["a"],
         pid: true,
         maxBytes: 100,
-        rate: { perSecond: 1e-9, burst: 3 },
+        rate: { perSecond: 0.001, burst: 3 },
       },
     ]);
     await a.eval(

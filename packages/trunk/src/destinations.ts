@@ -11,6 +11,7 @@ export interface Destination {
 
 const destinations = new WeakMap<OpenWire, Destination>();
 
+/** Notes where a transport connects to, so that the bridge can tell whether it is encrypted. */
 export function withDestination(destination: Destination, open: OpenWire): OpenWire {
   destinations.set(open, destination);
   return open;
