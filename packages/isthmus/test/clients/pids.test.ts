@@ -70,8 +70,8 @@ it("another bridge takes the call if the pid's bridge lacks the function, or has
   expect(received.map((args) => args.at(-1) instanceof Pid)).toEqual([true, true]);
 });
 
-it("the search ends before the end of a long list", async () => {
+it("a pid at the end of a long list chooses its bridge", async () => {
   const { client, originals, proxies, received } = await startJob();
   await client.call(":jobs", "cancel", [0, [...Array(5000).fill(0), proxies[0]]], LONG);
-  expect((received[0]![1] as Term[]).at(-1)).not.toEqual(originals[0]);
+  expect((received[0]![1] as Term[]).at(-1)).toEqual(originals[0]);
 });
