@@ -3,7 +3,7 @@
 //
 //   ERL_LIBS=FOLDER node bench/streams.mjs [--only tokens,rows,file,slow,Elixir,Node.js] [--rounds 3]
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { elixir, startNginx } from "./http-rig.mjs";
@@ -49,7 +49,7 @@ if (unknown.length > 0) {
   process.exit(1);
 }
 
-const modules = ["stream", "stream_sender"].map((name) => file(`../beam/src/isthmus_${name}.erl`));
+const modules = globSync(file("../beam/src/*.erl"));
 execFileSync("erlc", ["-o", folder, ...modules]);
 const largeFile = join(folder, "large.bin");
 if (loads.includes("file")) writeFileSync(largeFile, Buffer.alloc(LOADS.file.size, 0xfe));

@@ -19,7 +19,7 @@ import { until } from "../support/until.ts";
 
 export const PAGE = readFileSync(join(root, "docs/guides/streams.md"), "utf8");
 const BLOCKS = Array.from(PAGE.matchAll(/^```\w+\n(.*?)^```/gms), ([, code]) => code!);
-const ERLANG_SOURCES = ["pool", "drain", "stream", "stream_reader", "stream_sender"].map(
+const ERLANG_SOURCES = ["pool", "call", "drain", "stream", "stream_reader", "stream_sender"].map(
   (name) => `src/isthmus_${name}.erl`,
 );
 const ELIXIR_SOURCES = ["pool", "drain", "stream"].map((name) => `lib/isthmus/${name}.ex`);
