@@ -50,6 +50,20 @@ const start = () => console.log("started");`,
     }),
     printed: ["started"],
   },
+  // This node lacks the function, so the server must answer with a permanent failure.
+  "docs/guides/context.md": {
+    instead: async () => ({
+      'process.env.BRIDGES.split(",")': '["shop1@127.0.0.1"]',
+      "process.env.WEB_COOKIE": '"biscuit"',
+      "createServer((": "const server = createServer((",
+      "process.env.PORT);": `0, "127.0.0.1");
+await new Promise((resolve) => server.once("listening", resolve));
+console.log((await fetch("http://127.0.0.1:" + server.address().port)).status);
+server.close().closeAllConnections();
+await billing.close();`,
+    }),
+    printed: ["500"],
+  },
   "docs/nodejs/types.md": {
     instead: async () => ({ "process.env.SHOP_COOKIE": '"biscuit"' }),
   },
