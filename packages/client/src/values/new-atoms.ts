@@ -20,7 +20,7 @@ export function uncountedAtom(text: string): Atom {
   return sent.get(text) ?? weakAtom(text);
 }
 
-/** Whether a name may have reached a node, so that it counts for good. */
+/** Whether this atom may already have been sent. A node never frees an atom, so it stays counted. */
 export function isSentAtom(text: string): boolean {
   return sent.has(text);
 }

@@ -4,8 +4,8 @@ import type { Atom } from "../terms/atom.ts";
 import { giveBack, takeBuffer } from "./spare-buffers.ts";
 
 /**
- * The number of an encoded term's first atom. A frame uses the lower ones for its control message, and so it
- * can usually keep the term's numbers.
+ * An encoded term numbers its atoms from here. The lower numbers are left for the atoms of a frame's control
+ * message, so the term can usually be copied into a frame without being renumbered.
  */
 export const FIRST_ATOM = 12;
 

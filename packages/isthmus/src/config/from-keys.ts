@@ -27,7 +27,7 @@ export function keySchema<Value>(key: Key, written = valueSchema(key.shape)): En
   return { ...about(description, schema), shownDefault: key.default } as unknown as Entry<Value>;
 }
 
-/** The entries for a map that has other keys too. They keep their names in snake case. */
+/** Returns the schema of each key of a table under its name in the file, for use in a larger map. */
 export function entriesOf<Options>(table: Table<Options>): Entries<Options> {
   const entries = Object.entries<Key>(table).map(([name, key]) => [snakeCase(name), keySchema(key)]);
   return Object.fromEntries(entries);

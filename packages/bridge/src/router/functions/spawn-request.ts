@@ -85,7 +85,7 @@ export function writeSpawnRequest(
   const { call } = request;
   if (call !== undefined && callContext !== undefined) {
     if (withContext !== undefined) call.context = callContext.pairs;
-    // A stream's reader has a timeout for each value, which we do not know.
+    // A stream times out between two values, and its reader does not send us that timeout.
     if (call.streamAlias === undefined) call.timeoutMs = callContext.timeLeft;
   }
   const stream = call && openStream(request, call, ref);
