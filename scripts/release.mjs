@@ -2,8 +2,8 @@
 // architectures, the packages, the Helm chart, the source of the Mix package, a bill of materials, the notes
 // from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
-// ISTHMUS_BASE_IMAGE replaces both images that the Containerfile names, and ISTHMUS_HELM names a folder
-// that has bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
+// ISTHMUS_BASE_IMAGE replaces the Containerfile's base image, and ISTHMUS_HELM names a folder that
+// has bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -131,7 +131,7 @@ async function makeImages({ version, url }) {
       "--file=deploy/container/Containerfile",
     ];
     const { ISTHMUS_BASE_IMAGE: base } = process.env;
-    const images = base ? [`--build-arg=BASE=${base}`, `--build-arg=LIBATOMIC=${base}`] : [];
+    const images = base ? [`--build-arg=BASE=${base}`] : [];
     const args = [`--build-arg=VERSION=${version}`, ...images];
     await must(`Building the image for ${architecture}`, "build", ...options, ...args, `--tag=${image}`, ".");
     const file = join(folder, `isthmus-image-${architecture}.tar`);

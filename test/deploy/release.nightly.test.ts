@@ -20,7 +20,7 @@ function run(command: string, args: readonly string[], cwd = root, env = {}): st
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), "isthmus-release-"));
-  // images are kept in the folder, where the base is, too: an empty one for each architecture
+  // images are kept in the folder, beside stand-ins for the two that the Containerfile names
   const storage = [
     "[storage]",
     'driver = "vfs"',
@@ -28,14 +28,24 @@ beforeAll(() => {
     `runroot = "${folder}/run"`,
   ];
   writeFileSync(join(folder, "storage.conf"), storage.join("\n"));
-  const env = { CONTAINERS_STORAGE_CONF: join(folder, "storage.conf"), ISTHMUS_BASE_IMAGE: "localhost/base" };
+  writeFileSync(join(folder, "registries.conf"), '[[registry]]\nlocation = "docker.io"\nblocked = true\n');
+  const env = {
+    CONTAINERS_STORAGE_CONF: join(folder, "storage.conf"),
+    CONTAINERS_REGISTRIES_CONF: join(folder, "registries.conf"),
+    ISTHMUS_BASE_IMAGE: "localhost/base",
+  };
   const buildah = (...args: string[]): string => run("buildah", args, folder, env).trim();
-  const library = "COPY storage.conf /usr/lib/any-linux-gnu/libatomic.so.1";
-  for (const architecture of architectures) {
-    writeFileSync(join(folder, "Containerfile"), `FROM scratch\n${library}\nLABEL of=${architecture}\n`);
-    buildah("build", `--platform=linux/${architecture}`, `--tag=base-${architecture}`, ".");
-  }
-  buildah("manifest", "create", "localhost/base", ...architectures.map((one) => `localhost/base-${one}`));
+  const image = (name: string, file: string): void => {
+    const tags = architectures.map((architecture) => {
+      writeFileSync(join(folder, "Containerfile"), `FROM scratch\nCOPY storage.conf ${file}\n`);
+      return buildah("build", "--quiet", `--platform=linux/${architecture}`, ".");
+    });
+    buildah("manifest", "create", name, ...tags);
+  };
+  // Like distroless, the base has no libatomic.
+  image("localhost/base", "/base");
+  const containerfile = readFileSync(join(root, "deploy/container/Containerfile"), "utf8");
+  image(/^ARG LIBATOMIC=(.+)/m.exec(containerfile)![1]!, "/usr/lib/any-linux-gnu/libatomic.so.1");
   run("npm", ["run", "release", "--", join(root, "SECURITY.md")], root, {
     ...env,
     ISTHMUS_REPOSITORY: "Example/isthmus",
