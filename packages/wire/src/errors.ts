@@ -1,3 +1,10 @@
+// npm only warns of an older Node.js, where a library would fail much later on some missing function. Every
+// library uses this file, so no bundler leaves the check out. Bun and Deno report an older version than they
+// can run, and a browser reports none.
+const { node, bun, deno } = globalThis.process?.versions ?? {};
+if (!bun && !deno && Number.parseInt(node, 10) < 26)
+  throw new Error(`Isthmus needs Node.js 26 or newer; this is ${node}.`);
+
 const BRAND = Symbol.for("@isthmus/error");
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
