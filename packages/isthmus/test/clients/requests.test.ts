@@ -91,6 +91,27 @@ it("what the file does not list fails for good", async () => {
   expect(await outcome(client.broadcast(PUBSUB, "users:1", 1, LONG))).toBe("BROADCAST_REFUSED, permanent");
 });
 
+it("an error blames the function or its arguments only if nothing else is known", async () => {
+  const functions = ["raise", "answer"].map((name) => `app:${name}/0`);
+  const routes = [
+    ...routesTo("shop*"),
+    ...functions.map((one) => ({ ...routesTo("shop*")[0], function: one })),
+  ];
+  const { client, node } = await startScene({ routes, shop: { untrusted: true } });
+  node.processes.expose({ "app:raise/0": () => null.length, "app:answer/0": () => atom("unlisted") });
+  const messageOf = (name: string) => client.call(":app", name, [], LONG).catch(({ message }) => message);
+  const [raised, refused, denied] = [
+    await messageOf("raise"),
+    await messageOf("answer"),
+    await messageOf("other"),
+  ];
+
+  expect(raised).toContain("fix the remote function");
+  expect(refused).toContain("the bridge has denied its answer");
+  expect(denied).toContain("denied the call");
+  expect(refused + denied).not.toContain("fix the remote function");
+});
+
 it.each(["noconnection", "no_node", "noproc"])(
   "a server that exits with %s is not called again",
   async (reason) => {
