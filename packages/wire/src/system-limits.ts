@@ -4,7 +4,7 @@ import { devNull } from "node:os";
 import type { Logger } from "./logger.ts";
 import { realTime } from "./real-time.ts";
 
-/** The system errors that mean a resource limit was reached, with advice for each. */
+/** The errors that mean this process has met a limit of its own, with advice for each. */
 const LIMITS: Readonly<Record<string, string>> = {
   EMFILE:
     "This process has reached its limit of open files and connections. Raise the limit with `LimitNOFILE=` in systemd, `--ulimit nofile=` in Docker, or `ulimit -n` in a shell.",
@@ -14,13 +14,15 @@ const LIMITS: Readonly<Record<string, string>> = {
     "The system has no memory for more connections. Find out what is using the memory, or raise `net.ipv4.tcp_mem`.",
   ENOMEM:
     "The system has no memory for more connections. Find out what is using the memory, or add more memory.",
+  ERR_ACCESS_DENIED:
+    "Node.js runs with `--permission`, which forbids this. Add `--allow-net` for connections, and `--allow-fs-read` for files.",
 };
 /** How often to check whether files can be opened, and the minimum time between two warnings. */
 const CHECK_MS = 1000;
 const QUIET_MS = 60_000;
 
 /**
- * Returns advice for an error that was caused by a local resource limit rather than by the peer, and
+ * Returns advice for an error that was caused by a local limit rather than by the peer, and
  * undefined for any other error.
  */
 export function limitAdvice(error: unknown): string | undefined {
@@ -54,6 +56,8 @@ function check(): void {
   try {
     closeSync(openSync(devNull, "r"));
   } catch (error) {
+    // Under `--permission`, this file may be forbidden although connections are not.
+    if ((error as NodeJS.ErrnoException).code === "ERR_ACCESS_DENIED") return;
     // The limit affects every server in the process, so one warning is enough.
     const [logger] = servers.values();
     if (logger !== undefined) warn(error, logger);
