@@ -73,7 +73,11 @@ export class Certificates {
     authority: Certificate,
     subjectAltName: string,
     days = 2,
-    { extension = "", rsaBits }: { extension?: string; rsaBits?: number } = {},
+    {
+      extension = "",
+      rsaBits,
+      digest = "sha256",
+    }: { extension?: string; rsaBits?: number; digest?: string } = {},
   ): Certificate {
     const files = this.#files(name);
     const request = join(this.folder, `${name}.csr`);
@@ -94,6 +98,7 @@ export class Certificates {
     this.#openssl([
       "x509",
       "-req",
+      `-${digest}`,
       "-in",
       request,
       "-CA",

@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { Certificates } from "../../../test/support/certificates.ts";
 import { makeCertificates, type SiteCertificate } from "../../../test/support/trunk-certificates.ts";
 import { TrunkAcceptor } from "../src/acceptor.ts";
 import { connectNats } from "../src/nats-client.ts";
@@ -69,6 +70,19 @@ it("names the option for a private CA, over NATS and over WebSocket", async () =
   await expect(connectNats(options, signal)).rejects.toThrow("set nats.tls.ca");
   const open = webSocket({ url: `wss://127.0.0.1:${port}/trunk`, proxy: false });
   await expect(open(signal, "link")).rejects.toThrow("set tls.ca");
+});
+
+it("names an expired certificate, over NATS and over WebSocket", async () => {
+  const made = new Certificates();
+  onTestFinished(() => made.remove());
+  const authority = made.authority("authority");
+  const expired = made.certificate("server", authority, "IP:127.0.0.1", 0);
+  const { port } = await startServer(createTlsServer(expired), "secureConnection");
+  const ca = authority.cert;
+  const options = { servers: `tls://127.0.0.1:${port}`, tls: { handshakeFirst: true, ca } };
+  await expect(connectNats(options, signal)).rejects.toThrow("Renew it");
+  const open = webSocket({ url: `wss://127.0.0.1:${port}/trunk`, proxy: false, tls: { ca } });
+  await expect(open(signal, "link")).rejects.toThrow("Renew it");
 });
 
 it("sends no password to a tls:// server that does not encrypt", async () => {

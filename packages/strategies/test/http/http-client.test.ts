@@ -1,6 +1,8 @@
 import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished } from "vitest";
+import { Certificates } from "../../../../test/support/certificates.ts";
 import { httpJson, httpLines, httpRequest } from "../../src/http/http-client.ts";
 
 let server: Server | undefined;
@@ -45,6 +47,24 @@ describe("httpRequest", () => {
       message: `${url}/v1 cannot be reached (ECONNREFUSED). Check the URL and the network.`,
     });
     expect(JSON.stringify([error.message, error.context])).not.toContain("hunter2");
+  });
+
+  it.each([
+    ["has expired", { days: 0 }, /CERT_HAS_EXPIRED.*expired or not valid yet\. Renew it/],
+    ["is only for clients", { extension: "extendedKeyUsage=clientAuth" }, /INVALID_PURPOSE.*serverAuth/],
+    ["is for another host", { host: "DNS:other" }, /does not match the host/],
+    ["has an unknown extension", { extension: "1.2.3.4=critical,ASN1:NULL" }, /unknown critical extension/],
+  ])("does not blame the network for a certificate that %s", async (_what, fault, said) => {
+    const { days = 2, host = "IP:127.0.0.1", extension = "" } = fault;
+    const made = new Certificates();
+    onTestFinished(() => made.remove());
+    const ca = made.authority("authority");
+    server = createHttpsServer(made.certificate("api", ca, host, days, { extension }));
+    await new Promise<void>((resolve) => server!.listen(0, "127.0.0.1", resolve));
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { message } = await httpRequest({ url, ca: ca.cert }).catch((error) => error);
+    expect(message).toMatch(said);
+    expect(message).not.toContain("network");
   });
 
   it("fails when the answer is late, cut off or too large", async () => {
