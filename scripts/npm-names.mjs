@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readManifest } from "./lib/manifest.mjs";
-import { isPublished } from "./lib/registry.mjs";
+import { isPublished } from "./lib/registry.ts";
 import { requireRepository } from "./lib/repository.mjs";
 import { packageFolders } from "./lib/root.mjs";
 import { main, StepFailed } from "./lib/run.mjs";

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build, ensureInstalled } from "./lib/ensure-workspace.mjs";
 import { entriesOf } from "./lib/manifest.mjs";
-import { packAll } from "./lib/pack.mjs";
+import { packAll } from "./lib/pack.ts";
 import { root } from "./lib/root.mjs";
 import { main, run, StepFailed, secondsSince } from "./lib/run.mjs";
 

@@ -3,10 +3,10 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { build, ensureInstalled } from "./lib/ensure-workspace.mjs";
-import { packAll } from "./lib/pack.mjs";
+import { packAll } from "./lib/pack.ts";
 import { root } from "./lib/root.mjs";
 import { main, StepFailed } from "./lib/run.mjs";
-import { writeChart, writeMixPackage } from "./lib/write-sources.mjs";
+import { writeChart, writeMixPackage } from "./lib/write-sources.ts";
 
 await main(async () => {
   await ensureInstalled();

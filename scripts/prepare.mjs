@@ -1,6 +1,7 @@
 // `prepare` in package.json: builds the folder `package`, which is what a git URL of this repository
 // installs. A package manager runs it after installing the dependencies, either in its own copy of the
-// repository or in a clone.
+// repository or in a clone. That copy may lie below a folder called node_modules, where Node.js refuses to
+// strip types, so this script must not import a TypeScript file, directly or not.
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "./lib/ensure-workspace.mjs";

@@ -3,8 +3,8 @@
 // packages that are already there are skipped. That lets the workflow run again after a failure.
 import { join } from "node:path";
 import { readManifest, withDependencies } from "./lib/manifest.mjs";
-import { tarballName } from "./lib/pack.mjs";
-import { isPublished } from "./lib/registry.mjs";
+import { tarballName } from "./lib/pack.ts";
+import { isPublished } from "./lib/registry.ts";
 import { packageFolders, root } from "./lib/root.mjs";
 import { main, run, StepFailed } from "./lib/run.mjs";
 

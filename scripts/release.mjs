@@ -2,8 +2,8 @@
 // architectures, the packages, the Helm chart, the source of the Mix package, a bill of materials, the notes
 // from the changelog, and their checksums.
 //   npm run release -- FILE ...    also includes these files, such as the macOS binary
-// ISTHMUS_BASE_IMAGE replaces the Containerfile's base image, and ISTHMUS_HELM names a folder that
-// has bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
+// ISTHMUS_BASE_IMAGE replaces the Containerfile's base image, and ISTHMUS_HELM names a folder that has
+// bin/helm. With PUBLISH_TO_NPM=true, the notes install the Node.js packages from npm.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -15,14 +15,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { installNotes } from "./lib/install-notes.mjs";
+import { installNotes } from "./lib/install-notes.ts";
 import { readManifest } from "./lib/manifest.mjs";
-import { packAll } from "./lib/pack.mjs";
+import { packAll } from "./lib/pack.ts";
 import { publishedPage } from "./lib/published-pages.mjs";
 import { requireRepository } from "./lib/repository.mjs";
 import { packageFolders, root } from "./lib/root.mjs";
 import { main, quietStep, requireUnix, run, StepFailed } from "./lib/run.mjs";
-import { writeChart, writeMixPackage } from "./lib/write-sources.mjs";
+import { writeChart, writeMixPackage } from "./lib/write-sources.ts";
 
 const folder = join(root, "dist", "release");
 const programs = ["isthmus-linux-amd64", "isthmus-linux-arm64", "isthmus-LICENSES", "isthmus.cdx.json"];

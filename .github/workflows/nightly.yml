@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # the names in scripts/lib/nightly-parts.mjs
+        # the names in scripts/lib/nightly-parts.ts
         part:
           [
             week,

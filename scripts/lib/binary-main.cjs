@@ -8,7 +8,7 @@ const { getAssetKeys, getRawAsset } = require("node:sea");
 const { Script } = require("node:vm");
 
 /**
- * Runs a bundle of `bundle-command.mjs`.
+ * Runs a bundle of `bundle-command.ts`.
  * @param {string} name
  * @returns {unknown} its exports
  */

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { packAll } from "../../scripts/lib/pack.mjs";
+import { packAll } from "../../scripts/lib/pack.ts";
 import { fromManual, write } from "../support/machines.ts";
 import { requireOtp } from "../support/peers.ts";
 import { REPOSITORY, scratch, shell } from "./tools.ts";

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { build } from "../../scripts/lib/ensure-workspace.mjs";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
-import { packAll } from "../../scripts/lib/pack.mjs";
+import { packAll } from "../../scripts/lib/pack.ts";
 import { packageFolders, root } from "../../scripts/lib/root.mjs";
 
 it("claims the names and publishes every package once, also when it is run again after a failure", async () => {

@@ -1,7 +1,7 @@
 // We may see only the last 30 lines of a failed run, so they must name its causes.
 import { expect, it, vi } from "vitest";
 import { causeIn, describeCauses } from "../../scripts/lib/causes.mjs";
-import { chooseRotation } from "../../scripts/lib/rotation.mjs";
+import { chooseRotation } from "../../scripts/lib/rotation.ts";
 
 const noise = (count: number) => Array.from({ length: count }, (_, index) => `noise ${index}`);
 

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { build } from "esbuild";
 import { expect, it } from "vitest";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { publishedManifest } from "../../scripts/lib/write-package.mjs";
@@ -28,3 +29,19 @@ it.each(["dependencies", "optionalDependencies", "peerDependencies", "peerDepend
   (kind) =>
     expect(readManifest(root)[kind]).toEqual(publishedManifest({ name: "isthmus", alone: true })[kind]),
 );
+
+it("prepare imports no TypeScript, which Node.js would refuse to run below node_modules", async () => {
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: ["scripts/prepare.mjs"],
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    packages: "external",
+    metafile: true,
+    write: false,
+  });
+  const files = Object.keys(metafile.inputs);
+  expect(files).toContain("scripts/lib/run.mjs");
+  expect(files.filter((file) => file.endsWith(".ts"))).toEqual([]);
+});

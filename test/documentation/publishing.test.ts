@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { parse } from "yaml";
-import { installNotes } from "../../scripts/lib/install-notes.mjs";
+import { installNotes } from "../../scripts/lib/install-notes.ts";
 import { licenceText } from "../../scripts/lib/licence-text.mjs";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { publishedPage } from "../../scripts/lib/published-pages.mjs";
 import { findRepository, requireRepository } from "../../scripts/lib/repository.mjs";
 import { publishedManifest } from "../../scripts/lib/write-package.mjs";
-import { writeChart, writeMixPackage } from "../../scripts/lib/write-sources.mjs";
+import { writeChart, writeMixPackage } from "../../scripts/lib/write-sources.ts";
 import { pagesIn, root } from "../support/pages.ts";
 
 const { version } = readManifest(root);

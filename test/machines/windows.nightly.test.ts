@@ -19,8 +19,8 @@ const ISTHMUS = "node node_modules\\isthmus\\bin\\isthmus.js";
 const PUBLISHED = { ISTHMUS_REPOSITORY: "example/isthmus", npm_config_update_notifier: "false" };
 /** What `npm run pack` does once pnpm has installed the dependencies. */
 const PACK = `import { resolve } from "node:path";
-import { packAll } from "./scripts/lib/pack.mjs";
-import { writeChart, writeMixPackage } from "./scripts/lib/write-sources.mjs";
+import { packAll } from "./scripts/lib/pack.ts";
+import { writeChart, writeMixPackage } from "./scripts/lib/write-sources.ts";
 await packAll(resolve("packed"));
 writeChart(resolve("packed/chart"));
 writeMixPackage(resolve("packed/hex"));

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { installDebianPackages } from "../../scripts/lib/ensure-debian-packages.mjs";
+import { installDebianPackages } from "../../scripts/lib/ensure-debian-packages.ts";
 import { root } from "../../scripts/lib/root.mjs";
 import { OwnedProcess } from "../support/owned-process.ts";
 

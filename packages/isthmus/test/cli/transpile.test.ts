@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { tsc } from "../../../../scripts/lib/ensure-workspace.mjs";
-import { transpile } from "../../../../scripts/lib/transpile.mjs";
+import { transpile } from "../../../../scripts/lib/transpile.ts";
 
 it("transpiled files run, and the next build still checks their types", { tags: ["long"] }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "isthmus-transpile-"));

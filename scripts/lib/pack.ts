@@ -9,14 +9,14 @@ import { writePackage } from "./write-package.mjs";
  * Packs each compiled package twice: into `folder` as it is published on npm, where it depends on our other
  * packages, and into `folder/alone` with those packages inside, so that it can be installed by itself.
  */
-export async function packAll(folder) {
+export async function packAll(folder: string) {
   await pack(join(folder, "alone"), { alone: true });
   return pack(folder, { alone: false });
 }
 
-export const tarballName = (name) => `${name.replace(/^@/, "").replace("/", "-")}.tgz`;
+export const tarballName = (name: string): string => `${name.replace(/^@/, "").replace("/", "-")}.tgz`;
 
-async function pack(folder, { alone }) {
+async function pack(folder: string, { alone }: { readonly alone: boolean }) {
   // The bundles mention this folder's name, so a random one would make every build different.
   const work = join(folder, "unpacked");
   rmSync(work, { recursive: true, force: true });

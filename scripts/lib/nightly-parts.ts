@@ -2,9 +2,8 @@
  * The parts of the nightly run, each with the paths of its test files. Each part should take at most 80
  * minutes on two cores. A file belongs to the first part that matches, and the last part takes whatever is
  * left, so that no new file can be forgotten.
- * @type {Readonly<Record<string, RegExp>>}
  */
-export const NIGHTLY_PARTS = {
+export const NIGHTLY_PARTS: Readonly<Record<string, RegExp>> = {
   week: /^packages\/bridge\/test\/simulator\/growth\./,
   histories: /^packages\/bridge\/test\/simulator\/(simulator|determinism)\./,
   simulator: /^packages\/bridge\/test\/simulator\//,
@@ -30,7 +29,7 @@ export const PACKING_PART = "deploy";
 /** The part that also runs `npm test` with the newest Node.js and OpenSSL. */
 export const NEWEST_PART = "machines";
 
-/** @param {string} file the path of a test file, from the root of the repository @returns {string} */
-export function nightlyPartOf(file) {
-  return Object.keys(NIGHTLY_PARTS).find((name) => NIGHTLY_PARTS[name].test(file));
+/** @param file the path of a test file, from the root of the repository */
+export function nightlyPartOf(file: string): string {
+  return Object.keys(NIGHTLY_PARTS).find((name) => NIGHTLY_PARTS[name]!.test(file))!;
 }

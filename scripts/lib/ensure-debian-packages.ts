@@ -66,35 +66,34 @@ const allPeers = {
 /** Debian asks this program whether a package may start its service. */
 const servicePolicy = "/usr/sbin/policy-rc.d";
 
-function erlang(name) {
+function erlang(name: string): string {
   return `erlang-${name}`;
 }
 
 /** Whether this machine has Debian's package tools. */
-export function isDebian() {
+export function isDebian(): boolean {
   return existsSync("/etc/debian_version") && existsSync("/usr/bin/apt-get");
 }
 
-/** @returns {boolean} whether this user can install Debian's packages */
-export function canInstall() {
-  return isDebian() && process.getuid() === 0;
+/** Whether this user can install Debian's packages. */
+export function canInstall(): boolean {
+  return isDebian() && process.getuid?.() === 0;
 }
 
 /**
  * Installs the missing packages without starting their services. If the user is not root, it fails and prints
  * the command to run. On systems other than Debian, it only checks that the programs are in PATH.
- * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed. Any Erlang in PATH will then
- * do
+ * @param all false if only a BEAM node is needed. Any Erlang in PATH will then do
  */
-export async function ensureDebianPackages({ all }) {
+export async function ensureDebianPackages({ all }: { readonly all: boolean }): Promise<void> {
   const { packages, programs } = all ? allPeers : beam;
   if (!all && (await missingPrograms(programs)).length === 0) return;
   if (!isDebian()) return requirePrograms(programs);
   await installDebianPackages(packages);
 }
 
-/** @param {string[]} packages those that are already installed are left alone */
-export async function installDebianPackages(packages) {
+/** @param packages those that are already installed are left alone */
+export async function installDebianPackages(packages: string[]): Promise<void> {
   const missing = await missingPackages(packages);
   if (missing.length === 0) return;
   const install = ["install", "-y", "--no-install-recommends", ...missing];
@@ -115,7 +114,7 @@ export async function installDebianPackages(packages) {
 }
 
 /** Runs `install` with a policy that stops packages from starting their services. */
-async function withoutServices(install) {
+async function withoutServices(install: () => Promise<boolean>): Promise<boolean> {
   if (existsSync(servicePolicy)) return install();
   writeFileSync(servicePolicy, "#!/bin/sh\nexit 101\n", { mode: 0o755 });
   try {
@@ -125,14 +124,14 @@ async function withoutServices(install) {
   }
 }
 
-async function missingPackages(packages) {
+async function missingPackages(packages: string[]): Promise<string[]> {
   const format = `-f=\${db:Status-Status} \${Package}\\n`;
   const { stdout } = await run("dpkg-query", ["-W", format, ...packages], { quiet: true });
   const installed = new Set(stdout.split("\n").map((line) => line.match(/^installed (\S+)$/)?.[1]));
   return packages.filter((name) => !installed.has(name));
 }
 
-async function missingPrograms(programs) {
+async function missingPrograms(programs: string[]): Promise<string[]> {
   const missing = [];
   for (const program of programs) {
     const { status } = await run("sh", ["-c", `command -v ${program}`], { quiet: true });
@@ -141,7 +140,7 @@ async function missingPrograms(programs) {
   return missing;
 }
 
-async function requirePrograms(programs) {
+async function requirePrograms(programs: string[]): Promise<void> {
   const missing = await missingPrograms(programs);
   if (missing.length === 0) return;
   throw new StepFailed(

@@ -4,8 +4,31 @@
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
+import type { SerializedConfig } from "vitest";
 import { root } from "./root.mjs";
+
+// Stryker is installed on first use, so these types describe the little of it that we need.
+interface WarmOptions {
+  readonly source: string;
+  readonly tests: string[];
+  readonly hasState: boolean;
+}
+
+interface MutantRun {
+  readonly activeMutant: { readonly id: string };
+  readonly testFilter?: string[];
+  readonly hitLimit?: number;
+  readonly reloadEnvironment: boolean;
+}
+
+interface TestResult {
+  readonly id: string;
+  readonly name: string;
+  readonly timeSpentMs: number;
+  readonly status: number;
+  readonly failureMessage: string | undefined;
+}
 
 const CONFIG = {
   root,
@@ -22,25 +45,26 @@ const CONFIG = {
 /**
  * How the instrumented source learns which mutant is active, and reports which test has reached which mutant.
  */
-const stryker = {};
-globalThis.__stryker__ = stryker;
+const stryker: { currentTestId?: string | undefined; mutantCoverage?: unknown } = {};
 // Vitest's `expect` and `vi` take their options from the state of a worker.
-globalThis.__vitest_worker__ = {
+const worker = {
   config: CONFIG,
   ctx: {},
   environment: { name: "node" },
   providedContext: {},
+  current: undefined as unknown,
 };
+Object.assign(globalThis, { __stryker__: stryker, __vitest_worker__: worker });
 
 class WarmRunner {
   static inject = ["options"];
-  #source;
-  #tests;
-  #hasState;
+  readonly #source: string;
+  readonly #tests: string[];
+  readonly #hasState: boolean;
   #imports = 0;
   #folder = "bundle";
 
-  constructor({ warm }) {
+  constructor({ warm }: { readonly warm: WarmOptions }) {
     this.#source = warm.source;
     this.#tests = warm.tests;
     this.#hasState = warm.hasState;
@@ -55,7 +79,7 @@ class WarmRunner {
     if (existsSync("bundle")) return;
     const contents = readFileSync(this.#source, "utf8");
     const source = join(root, this.#source);
-    const instrumented = {
+    const instrumented: Plugin = {
       name: "instrumented",
       setup: ({ onLoad }) =>
         onLoad({ filter: /\.ts$/ }, ({ path }) => (path === source ? { contents, loader: "ts" } : undefined)),
@@ -87,7 +111,7 @@ class WarmRunner {
     return { status: "complete", tests, mutantCoverage: this.#hasState ? undefined : stryker.mutantCoverage };
   }
 
-  async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }) {
+  async mutantRun({ activeMutant, testFilter, hitLimit, reloadEnvironment }: MutantRun) {
     // Some mutants are in code that runs when the module is loaded. Node.js loads a copy of the bundle
     // afresh.
     if (reloadEnvironment || this.#hasState) {
@@ -105,12 +129,12 @@ class WarmRunner {
   /**
    * Runs tests until one fails. What a file does outside its tests counts as one more test, which stands for
    * the whole file.
-   * @param {Set<string> | undefined} wanted the ids of the tests, or undefined for all
+   * @param wanted the ids of the tests, or undefined for all
    */
-  async #run(wanted) {
+  async #run(wanted: Set<string> | undefined): Promise<TestResult[]> {
     const { startTests } = await import("vitest/internal/browser");
-    const results = [];
-    const record = (id, name, error, timeSpentMs = 0) =>
+    const results: TestResult[] = [];
+    const record = (id: string, name: string, error?: { readonly message: string }, timeSpentMs = 0) =>
       results.push({
         id,
         name,
@@ -123,26 +147,28 @@ class WarmRunner {
     try {
       await import(bundleOf(this.#folder, this.#source));
     } catch (error) {
-      record(this.#tests[0], "loading the source", error);
+      record(this.#tests[0]!, "loading the source", error as Error);
     }
     for (const file of this.#tests) {
       if (hasFailed() || (wanted && ![...wanted].some((id) => id.startsWith(file)))) continue;
-      const idOf = (test) => `${file} ${test.id}`;
+      const idOf = (test: { readonly id: string }) => `${file} ${test.id}`;
       stryker.currentTestId = file;
-      const [{ result }] = await startTests([join(root, file)], {
-        config: CONFIG,
+      const [ran] = await startTests([join(root, file)], {
+        // The runner reads only a few of the settings that Vitest would resolve.
+        config: CONFIG as unknown as SerializedConfig,
         // The query makes Node.js evaluate the test file again, but not the modules that it imports.
         importFile: () => import(`${bundleOf(this.#folder, file)}?${this.#imports++}`),
         onBeforeRunTask(test) {
           if (hasFailed() || (wanted && !wanted.has(file) && !wanted.has(idOf(test)))) test.mode = "skip";
           else stryker.currentTestId = idOf(test);
-          globalThis.__vitest_worker__.current = test;
+          worker.current = test;
         },
         onAfterRunTask(test) {
           stryker.currentTestId = file;
-          record(idOf(test), test.name, test.result.errors?.[0], test.result.duration);
+          record(idOf(test), test.name, test.result?.errors?.[0], test.result?.duration);
         },
       });
+      const { result } = ran!;
       record(
         file,
         file,
@@ -155,7 +181,8 @@ class WarmRunner {
 
 /** Stryker's values for the status of a test. */
 const [PASSED, FAILED] = [0, 1];
-const outName = (file) => file.replaceAll("/", "-");
-const bundleOf = (folder, file) => pathToFileURL(join(folder, `${outName(file)}.mjs`)).href;
+const outName = (file: string): string => file.replaceAll("/", "-");
+const bundleOf = (folder: string, file: string): string =>
+  pathToFileURL(join(folder, `${outName(file)}.mjs`)).href;
 
 export const strykerPlugins = [{ kind: "TestRunner", name: "warm", injectableClass: WarmRunner }];

@@ -5,9 +5,9 @@
 // files again.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { transform } from "esbuild";
+import { type TransformOptions, transform } from "esbuild";
 
-const OPTIONS = {
+const OPTIONS: TransformOptions = {
   loader: "ts",
   target: "es2025",
   tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true, target: "es2025" } },
@@ -17,19 +17,19 @@ const IMPORTED_TS = /(?<=(?:from |import |import\(\s*)"\.[^"]*\.)ts(?=")/g;
 
 /**
  * Transpiles the source files that are newer than their output.
- * @param {string[]} folders the packages
+ * @param folders the packages
  * @throws esbuild's error for a file with a syntax error
  */
-export async function transpile(folders) {
+export async function transpile(folders: string[]): Promise<void> {
   const files = folders.flatMap((folder) =>
-    readdirSync(join(folder, "src"), { recursive: true })
+    readdirSync(join(folder, "src"), { recursive: true, encoding: "utf8" })
       .filter((name) => /(?<!\.d)\.ts$/.test(name))
       .map((name) => transpileFile(folder, name)),
   );
   await Promise.all(files);
 }
 
-async function transpileFile(folder, name) {
+async function transpileFile(folder: string, name: string): Promise<void> {
   const source = join(folder, "src", name);
   const output = join(folder, "dist", name.replace(/ts$/, "js"));
   if (changedAt(output) > changedAt(source)) return;
@@ -41,6 +41,6 @@ async function transpileFile(folder, name) {
   renameSync(`${output}.part`, output);
 }
 
-function changedAt(file) {
+function changedAt(file: string): number {
   return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

@@ -1,13 +1,9 @@
 // The section of the release notes that says how to install this version.
 
-/** @import { Repository } from "./repository.mjs" */
+import type { Repository } from "./repository.mjs";
 
-/**
- * @param {Repository} repository
- * @param {boolean} isOnNpm whether this release goes to npm. Otherwise our names there may be a stranger's.
- * @returns {string}
- */
-export function installNotes({ url, version, image, chart }, isOnNpm) {
+/** @param isOnNpm whether this release goes to npm. Otherwise our names there may be a stranger's. */
+export function installNotes({ url, version, image, chart }: Repository, isOnNpm: boolean): string {
   const files = `${url}/releases/download/v${version}`;
   return `### Install
 
@@ -39,8 +35,7 @@ helm install isthmus ${chart} --version ${version} --set-file config=isthmus.yam
 `;
 }
 
-/** @param {string} version @returns {string} */
-function fromNpm(version) {
+function fromNpm(version: string): string {
   return `Install the Node.js client from npm. The package \`isthmus\` has the CLI and all libraries.
 
 \`\`\`sh
@@ -50,10 +45,9 @@ npm install @isthmus/client@${version}
 
 /**
  * The file is downloaded first, because npm 12 refuses a tarball's address.
- * @param {string} files the address of the release's files
- * @returns {string}
+ * @param files the address of the release's files
  */
-function fromFile(files) {
+function fromFile(files: string): string {
   return `In your project's folder, download the Node.js client, and install that file with npm, pnpm or Yarn. Each library has such a
 file, and \`isthmus.tgz\` has the CLI and all libraries. **This release is not on npm or Hex, so do not install our names from there.**
 

@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import type { Failure } from "./causes.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run } from "./run.mjs";
-import { ensureRuntimes, here, runtime } from "./runtimes.mjs";
-import { testEnvironment } from "./test-environment.mjs";
+import { ensureRuntimes, here, runtime } from "./runtimes.ts";
+import { testEnvironment } from "./test-environment.ts";
 
 /** The unit tests that provoke TLS errors, as filters for vitest. */
 export const TLS_TESTS = [
@@ -16,10 +17,9 @@ export const TLS_TESTS = [
 
 /**
  * The codes of TLS errors depend on the OpenSSL inside Node.js, and most users run the binary.
- * @param {import("./causes.mjs").Failure[]} failures gets a failure
- * @returns {Promise<void>}
+ * @param failures gets a failure
  */
-export async function testTlsWithBinary(failures) {
+export async function testTlsWithBinary(failures: Failure[]): Promise<void> {
   await ensureRuntimes([here]);
   const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
   const env = { ...environmentWith(dirname(runtime(here))), NO_COLOR: "1" };
@@ -31,10 +31,9 @@ export async function testTlsWithBinary(failures) {
 /**
  * Runs `npm test` with the newest Node.js and OpenSSL of conda-forge. They are not cached, so that a new
  * release is tried at once.
- * @param {import("./causes.mjs").Failure[]} failures gets a failure
- * @returns {Promise<void>}
+ * @param failures gets a failure
  */
-export async function testWithNewest(failures) {
+export async function testWithNewest(failures: Failure[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "newest-"));
   try {
     const prefix = join(folder, "programs");
@@ -57,7 +56,7 @@ export async function testWithNewest(failures) {
   }
 }
 
-/** @param {string} programs a folder @returns {Record<string, string | undefined>} */
-function environmentWith(programs) {
-  return { ...testEnvironment(), PATH: [programs, process.env.PATH].join(delimiter) };
+/** @param programs a folder */
+function environmentWith(programs: string): NodeJS.ProcessEnv {
+  return { ...testEnvironment(), PATH: [programs, process.env["PATH"]].join(delimiter) };
 }

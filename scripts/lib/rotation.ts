@@ -5,10 +5,9 @@ import { StepFailed } from "./run.mjs";
 /**
  * Tests to which the release of OTP hardly matters use only one, and this number chooses it. It changes with
  * the commit, so that all releases get their turn. Set `ISTHMUS_ROTATION` to repeat another commit's choice.
- * @returns {string}
  */
-export function chooseRotation() {
-  const given = process.env.ISTHMUS_ROTATION;
+export function chooseRotation(): string {
+  const given = process.env["ISTHMUS_ROTATION"];
   if (given && !/^\d{1,15}$/.test(given))
     throw new StepFailed(`ISTHMUS_ROTATION must be the whole number that a run has printed, not "${given}".`);
   if (given) return given;

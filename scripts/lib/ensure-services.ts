@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { isDebian } from "./ensure-debian-packages.mjs";
+import { isDebian } from "./ensure-debian-packages.ts";
 import { root } from "./root.mjs";
 import { quietStep, StepFailed } from "./run.mjs";
 
@@ -57,17 +57,16 @@ const services = [
 /**
  * Provides the programs above. If a variable such as `ISTHMUS_CONSUL` names a folder, that folder is used
  * instead. The optional programs need `micromamba`, and their tests are skipped if they are missing.
- * @returns {Promise<Record<string, string>>} the environment variables that tell the tests where each program
- * is
+ * @returns the environment variables that tell the tests where each program is
  */
-export async function ensureServices() {
-  const folders = {};
+export async function ensureServices(): Promise<Record<string, string>> {
+  const folders: Record<string, string> = {};
   for (const { name, program, make, optional = false } of services) {
     const variable = `ISTHMUS_${name.toUpperCase()}`;
     const folder = process.env[variable] || join(homedir(), ".cache", "isthmus", "services", name);
     if (!process.env[variable] && isDebian() && !existsSync(join(folder, program))) {
       const [command, ...args] = make.map((arg) => (arg === "FOLDER" ? folder : arg));
-      await quietStep(`Unpacking ${name} in ${folder}`, command, args, { cwd: root });
+      await quietStep(`Unpacking ${name} in ${folder}`, command!, args, { cwd: root });
     }
     if (!existsSync(join(folder, program)) && optional) {
       console.log(`${name} is missing: its tests are reported as skipped.`);

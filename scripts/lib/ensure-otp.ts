@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
-import { isDebian } from "./ensure-debian-packages.mjs";
+import { isDebian } from "./ensure-debian-packages.ts";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
 
@@ -15,12 +15,12 @@ const releases = [
 ];
 
 /** Where releases are built: `ISTHMUS_OTP_DIR`, otherwise a cache of this user. */
-function buildFolder() {
-  return process.env.ISTHMUS_OTP_DIR || join(homedir(), ".cache", "isthmus", "otp");
+function buildFolder(): string {
+  return process.env["ISTHMUS_OTP_DIR"] || join(homedir(), ".cache", "isthmus", "otp");
 }
 
-/** @returns {Promise<string | undefined>} why the tests cannot use the `erl` in PATH, if they cannot */
-export async function otpProblem() {
+/** @returns why the tests cannot use the `erl` in PATH, if they cannot */
+export async function otpProblem(): Promise<string | undefined> {
   const release = await otpInPath();
   if (release === undefined) return "there is no working erl in PATH";
   return release >= 25 ? undefined : `the erl in PATH is OTP ${release}`;
@@ -28,20 +28,22 @@ export async function otpProblem() {
 
 /**
  * The shims of asdf and mise choose a version by the working folder and HOME, and tests change both.
- * @returns {Promise<string>} a PATH that starts with the installation that `erl` runs here
+ * @returns a PATH that starts with the installation that `erl` runs here
  */
-export async function pathWithoutShims() {
-  return [join(await askErl("erl", "code:root_dir()"), "bin"), process.env.PATH].join(delimiter);
+export async function pathWithoutShims(): Promise<string> {
+  const installation = await askErl("erl", "code:root_dir()");
+  if (installation === undefined) throw new StepFailed("There is no working erl in PATH.");
+  return [join(installation, "bin"), process.env["PATH"]].join(delimiter);
 }
 
 /**
  * Provides the other Erlang/OTP releases for the tests. It uses the folder in `ISTHMUS_OTP_<release>` if that
  * is set. Otherwise it builds the release from Debian's packages and caches it. Such a folder also has
  * `bin/elixir`, `bin/iex` and `bin/mix`: Elixir 1.18 with OTP 27, and Elixir 1.20 with OTP 29.
- * @returns {Promise<Record<string, string>>} the `ISTHMUS_OTP_<release>` variables for the tests
+ * @returns the `ISTHMUS_OTP_<release>` variables for the tests
  */
-export async function ensureOtp() {
-  const folders = {};
+export async function ensureOtp(): Promise<Record<string, string>> {
+  const folders: Record<string, string> = {};
   for (const { release, core } of releases) {
     const name = `ISTHMUS_OTP_${release}`;
     const folder = process.env[name] || (await buildOtp(release));
@@ -60,20 +62,17 @@ export async function ensureOtp() {
 }
 
 /** The release of the `erl` in PATH, or undefined without one. */
-export function otpInPath() {
+export function otpInPath(): Promise<number | undefined> {
   return otpRelease("erl");
 }
 
-async function otpRelease(erl) {
+async function otpRelease(erl: string): Promise<number | undefined> {
   const release = await askErl(erl, "erlang:system_info(otp_release)");
   return release === undefined ? undefined : Number(release);
 }
 
-/**
- * @returns {Promise<string | undefined>} the string that the expression returns, or undefined if `erl` does
- * not run
- */
-async function askErl(erl, expression) {
+/** @returns the string that the expression returns, or undefined if `erl` does not run */
+async function askErl(erl: string, expression: string): Promise<string | undefined> {
   const print = `io:put_chars(["\\n",${expression}]),halt().`;
   const { status, stdout } = await run(erl, ["-noinput", "-boot", "start_clean", "-eval", print], {
     quiet: true,
@@ -84,18 +83,21 @@ async function askErl(erl, expression) {
 }
 
 /** The environment without the variables that would change how an Erlang node starts. */
-export function withoutErlangVariables(env) {
+export function withoutErlangVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(env).filter(([name]) => !/^(ERL_|ERLC_|ELIXIR_|RELEASE_)/.test(name)),
   );
 }
 
 /**
- * @param {number} release
- * @param {string[]} extras the packages to add, of which `elixir` and `rebar3` get a program in `bin`
- * @returns {Promise<string | undefined>} the folder, or undefined if the release is not available
+ * @param extras the packages to add, of which `elixir` and `rebar3` get a program in `bin`
+ * @returns the folder, or undefined if the release is not available
  */
-export async function buildOtp(release, folder = join(buildFolder(), String(release)), extras = ["elixir"]) {
+export async function buildOtp(
+  release: number,
+  folder = join(buildFolder(), String(release)),
+  extras = ["elixir"],
+): Promise<string | undefined> {
   if (!isDebian()) return existsSync(join(folder, ".otp-matrix")) ? folder : undefined;
   // The script ends at once if the cache already has the packages that it wants.
   const script = join(root, "scripts", "otp-matrix.sh");

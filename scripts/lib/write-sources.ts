@@ -6,8 +6,8 @@ import { findRepository } from "./repository.mjs";
 import { root } from "./root.mjs";
 import { StepFailed } from "./run.mjs";
 
-/** @param {string} folder a new folder, for `helm package` */
-export function writeChart(folder) {
+/** @param folder a new folder, for `helm package` */
+export function writeChart(folder: string): void {
   cpSync(join(root, "deploy", "helm"), folder, { recursive: true });
   const repository = findRepository();
   if (repository === undefined) return;
@@ -19,11 +19,12 @@ export function writeChart(folder) {
   rewritePages(folder, "deploy/helm", repository);
 }
 
-/** @param {string} folder a new folder, for `mix hex.publish` */
-export function writeMixPackage(folder) {
+/** @param folder a new folder, for `mix hex.publish` */
+export function writeMixPackage(folder: string): void {
   const source = join(root, "beam");
-  const [, files] = /files: ~w\((.*?)\)/s.exec(readFileSync(join(source, "mix.exs"), "utf8"));
-  for (const file of files.match(/\S+/g)) cpSync(join(source, file), join(folder, file), { recursive: true });
+  const files = /files: ~w\((.*?)\)/s.exec(readFileSync(join(source, "mix.exs"), "utf8"))![1]!;
+  for (const file of files.match(/\S+/g)!)
+    cpSync(join(source, file), join(folder, file), { recursive: true });
   const repository = findRepository();
   if (repository === undefined) return;
   const project = join(folder, "mix.exs");
@@ -32,10 +33,9 @@ export function writeMixPackage(folder) {
   rewritePages(folder, "beam", repository);
 }
 
-/** @param {string} file @param {string} old @param {string} replacement */
-function replaceIn(file, old, replacement) {
+function replaceIn(file: string, old: string, replacement: string): void {
   const text = readFileSync(file, "utf8");
   if (!text.includes(old))
-    throw new StepFailed(`${file} no longer has "${old.trim()}". Update scripts/lib/write-sources.mjs.`);
+    throw new StepFailed(`${file} no longer has "${old.trim()}". Update scripts/lib/write-sources.ts.`);
   writeFileSync(file, text.replaceAll(old, replacement));
 }

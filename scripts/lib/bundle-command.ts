@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
+import type { Metafile, Plugin, PluginBuild } from "esbuild";
 import { includedPackages } from "./included-packages.mjs";
 import { manualDefinition } from "./repository.mjs";
 import { root } from "./root.mjs";
@@ -17,12 +18,13 @@ const LIBRARIES = ["@aws-sdk/client-ec2", "@nats-io/transport-node", "pg"];
 /**
  * Bundles the compiled CLI, its dependencies and its data files. Each bundle is one function, which
  * `binary-main.cjs` calls.
- * @param {string} folder where to write the bundles
+ * @param folder where to write the bundles
  * @returns the path of each of the `bundles` by name, and the third-party packages that are `included`
  */
-export async function bundleCommand(folder) {
-  const bundles = { isthmus: join(folder, "isthmus.js") };
-  const inputs = await bundle(join(home, "bin", "isthmus.js"), bundles.isthmus, [
+export async function bundleCommand(folder: string) {
+  const main = join(folder, "isthmus.js");
+  const bundles: Record<string, string> = { isthmus: main };
+  const inputs = await bundle(join(home, "bin", "isthmus.js"), main, [
     { name: "files", setup: includeFiles },
     { name: "libraries", setup: importFromAssets },
     { name: "user's module", setup: importFromDisk },
@@ -36,7 +38,7 @@ export async function bundleCommand(folder) {
 }
 
 /** @returns esbuild's list of inputs */
-async function bundle(entry, outfile, plugins) {
+async function bundle(entry: string, outfile: string, plugins: Plugin[]): Promise<Metafile["inputs"]> {
   // Imported late, because scripts import this file before they have installed the dependencies.
   const { build } = await import("esbuild");
   const { metafile, outputFiles } = await build({
@@ -63,18 +65,17 @@ async function bundle(entry, outfile, plugins) {
 
   // V8 keeps a source in ASCII with one byte for each character. esbuild escapes all other characters, except
   // in regular expressions.
-  const code = outputFiles[0].text.replace(/^#!.*/, "").replace(/[\u0080-\uffff]/g, escaped);
+  const code = outputFiles[0]!.text.replace(/^#!.*/, "").replace(/[\u0080-\uffff]/g, escaped);
   writeFileSync(outfile, `(function (module, exports, require, runAsset, importModule) {${code}\n})`);
   return metafile.inputs;
 }
 
-/** @param {string} character */
-function escaped(character) {
+function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
 /** Replaces each of `LIBRARIES` with a module that runs the binary's asset of that name. */
-function importFromAssets({ onLoad, onResolve }) {
+function importFromAssets({ onLoad, onResolve }: PluginBuild): void {
   onResolve({ filter: new RegExp(`^(${LIBRARIES.join("|")})$`) }, ({ path }) => ({
     path,
     namespace: "asset",
@@ -85,7 +86,7 @@ function importFromAssets({ onLoad, onResolve }) {
 }
 
 /** Lets the strategy `custom` load the user's module through the binary's main script. */
-function importFromDisk({ onLoad }) {
+function importFromDisk({ onLoad }: PluginBuild): void {
   onLoad({ filter: /packages\/strategies\/dist\/custom\/module\.js$/ }, ({ path }) => ({
     contents: readFileSync(path, "utf8").replace("await import(", "await importModule("),
   }));
@@ -95,8 +96,8 @@ function importFromDisk({ onLoad }) {
  * Embeds the data files. Each module of the CLI gets a `program:/` URL, and a `readFileSync` that serves such
  * URLs from memory.
  */
-function includeFiles({ onLoad, onResolve }) {
-  const files = {};
+function includeFiles({ onLoad, onResolve }: PluginBuild): void {
+  const files: Record<string, string> = {};
   for (const folder of FOLDERS.filter((one) => existsSync(join(home, one))))
     for (const name of readdirSync(join(home, folder)).filter((one) => !/\.(d\.)?ts$|\.png$/.test(one)))
       files[`/${folder}/${name}`] = readFileSync(join(home, folder, name), "utf8");

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 /**
  * Kills the processes that have `marker` ("NAME=value") in their environment, after giving them three seconds
  * to exit. It reads /proc, so it finds nothing on systems other than Linux.
- * @returns {Promise<string[]>} the pid and command line of each killed process
+ * @returns the pid and command line of each killed process
  */
-export async function endLeftovers(marker) {
+export async function endLeftovers(marker: string): Promise<string[]> {
   const deadline = Date.now() + 3000;
   while (marked(marker).length > 0 && Date.now() < deadline) await sleep(100);
   return marked(marker).map((pid) => {
@@ -20,8 +20,8 @@ export async function endLeftovers(marker) {
   });
 }
 
-function marked(marker) {
-  let entries = [];
+function marked(marker: string): number[] {
+  let entries: string[];
   try {
     entries = readdirSync("/proc");
   } catch {
@@ -33,7 +33,7 @@ function marked(marker) {
   );
 }
 
-function read(path) {
+function read(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {

@@ -3,18 +3,18 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { canInstall, installDebianPackages } from "./ensure-debian-packages.mjs";
-import { buildOtp } from "./ensure-otp.mjs";
+import { canInstall, installDebianPackages } from "./ensure-debian-packages.ts";
+import { buildOtp } from "./ensure-otp.ts";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
-import { testEnvironment } from "./test-environment.mjs";
+import { testEnvironment } from "./test-environment.ts";
 
 export const WORKFLOW_PACKAGES = ["erlang-nox", "erlang-dev", "elixir"];
 const NEWEST_OTP = 29;
 const AS_NOBODY = ["--reuid=nobody", "--regid=nogroup", "--clear-groups"];
 
-/** @returns {Promise<number>} the exit status */
-export async function repeatPullRequestRun() {
+/** @returns the exit status */
+export async function repeatPullRequestRun(): Promise<number> {
   if (!canInstall())
     throw new StepFailed("This part needs root on Debian. Elsewhere, run: npm test -- --portable");
   // patchelf is needed only to build the second release.
@@ -47,8 +47,8 @@ export async function repeatPullRequestRun() {
 
 /**
  * A shell that cannot search a folder in its PATH reports a missing program as "Permission denied".
- * @returns {string[]} the folders in PATH that are outside root's home folder
+ * @returns the folders in PATH that are outside root's home folder
  */
-function sharedPath() {
-  return (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(`${homedir()}/`));
+function sharedPath(): string[] {
+  return (process.env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.startsWith(`${homedir()}/`));
 }
