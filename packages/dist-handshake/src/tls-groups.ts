@@ -8,8 +8,8 @@ const FURTHER_GROUPS = [
   "SecP256r1MLKEM768",
   "SecP384r1MLKEM1024",
   "MLKEM768",
-  // OTP 29 fails to ask for a missing key share of plain ML-KEM, even from another BEAM. The star sends one at
-  // once. That takes 1.5 KB, so we do it only for the size that CNSA 2.0 demands.
+  // OTP 29 fails to ask for a missing key share of plain ML-KEM, even from another BEAM. The star sends one
+  // at once. That takes 1.5 KB, so we do it only for the size that CNSA 2.0 demands.
   "*MLKEM1024",
   "MLKEM512",
   "brainpoolP256r1tls13",
