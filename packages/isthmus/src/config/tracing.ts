@@ -65,10 +65,10 @@ export function readTracing(
     reader.warn(["tracing"], "is turned off by OTEL_SDK_DISABLED.", "no_effect");
     return undefined;
   }
-  return withoutUndefined({
+  return {
     sample: given.sample ?? readSampler(variables),
     otlp: readCollector(reader, given, variables),
-  });
+  };
 }
 
 /**
@@ -105,7 +105,7 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
   const tls = url.protocol === "https:" ? readTls(reader, variables) : {};
   if (tls === undefined) return undefined;
   const serviceName = given.service_name ?? variables.get("OTEL_SERVICE_NAME");
-  return withoutUndefined({
+  return {
     url: url.href,
     headers: readHeaders(reader, given, variables),
     resource: {
@@ -116,7 +116,7 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
     gzip: variables.choice(compression, ["gzip", "none"]) === "gzip",
     timeoutMs: readTimeout(variables, timeout),
     tls,
-  });
+  };
 }
 
 const TLS_FILES = [
