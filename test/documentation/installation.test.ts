@@ -13,14 +13,11 @@ it("no page installs a package of ours from npm, where we do not own their names
   expect(found).toEqual([]);
 });
 
-it("only the page on installing and the README say where packages come from", () => {
+it("only the page on installing says where packages come from", () => {
   const source =
     /packed\/alone|\.tgz|isthmus_beam, |ghcr\.io|dist\/isthmus-|npm run (pack|program)|npx isthmus/;
   const pages = pagesIn("").filter((page) => source.test(readFileSync(join(root, page), "utf8")));
-  expect(pages.filter((page) => page !== "docs/contributing/releasing.md")).toEqual([
-    "README.md",
-    "docs/path/install.md",
-  ]);
+  expect(pages.filter((page) => page !== "docs/contributing/releasing.md")).toEqual(["docs/path/install.md"]);
 });
 
 // what a git URL installs: package managers read the dependencies before they run `prepare`

@@ -105,51 +105,15 @@ ${list(entries)}
 ${list(Array.from(groups, ([title, codes]) => `${title}: ${named(codes)}.`))}`;
 }
 
-/** The page only names a message whose advice is to read a field or to check the obvious. */
-const OBVIOUS_ADVICE = /^(Check|Compare|Fix|Follow|Read the warning|Report|See|Start|Stop|The|Upgrade)\b/;
-
-/** These messages need no action, or say by themselves what to do. */
-const SELF_EXPLANATORY = new Set([
-  "cluster formation failed",
-  "consul variable ignored",
-  "deregistration failed",
-  "disconnect failed",
-  "gap handler failed",
-  "gossip rate limit exceeded",
-  "group members left out",
-  "lease renewal failed",
-  "log lines lost",
-  "max_nodes reached",
-  "mirror limit reached",
-  "missing nodes kept",
-  "no new connections accepted",
-  "no node has a matching name",
-  "node disconnected",
-  "node not in allowed_nodes",
-  "pool bridge lost",
-  "record not written",
-  "remote function logged",
-  "service not found",
-  "shutdown forced",
-  "signal dropped",
-  "signal would be denied",
-  "strategy stop failed",
-  "subscriber limit reached",
-  "suspended server dropped message",
-  "unexpected error",
-]);
-
 function log(): string {
-  const messages = new Map<string, { levels: Set<string>; advice: string }>();
+  const messages = new Map<string, { levels: Set<string>; texts: Set<string> }>();
   for (const [name, facts] of Object.entries(LOG_MESSAGES)) {
     const logged = loggedBy(name);
-    for (const [message, { meaning, advice = meaning }] of Object.entries(facts)) {
-      const { levels = [], advice: known = "" } = messages.get(message) ?? {};
-      // several packages can log one message: the page shows the most detailed advice
-      messages.set(message, {
-        levels: new Set([...levels, ...(logged.get(message) ?? [])]),
-        advice: advice.length > known.length ? advice : known,
-      });
+    // Several packages can log the same message.
+    for (const [message, { meaning, advice }] of Object.entries(facts)) {
+      const { levels, texts } = messages.getOrInsert(message, { levels: new Set(), texts: new Set() });
+      for (const level of logged.get(message) ?? []) levels.add(level);
+      texts.add(advice === undefined ? meaning : `${meaning} ${advice}`);
     }
   }
   const left = new Set([...messages.keys()].sort(alphabetical));
@@ -158,42 +122,31 @@ function log(): string {
     [...left].filter(
       (one) => levels.some((level) => messages.get(one)!.levels.has(level)) && left.delete(one),
     );
-  const withAdvice = (taken: readonly string[]): string => {
-    const obvious = taken.filter(
-      (one) => SELF_EXPLANATORY.has(one) || OBVIOUS_ADVICE.test(messages.get(one)!.advice),
-    );
-    const others = taken.filter((one) => !obvious.includes(one));
-    const byAdvice = new Map<string, string[]>();
-    for (const one of others) {
-      const { advice } = messages.get(one)!;
-      byAdvice.set(advice, [...(byAdvice.get(advice) ?? []), one]);
-    }
-    const entries = list(Array.from(byAdvice, ([advice, alike]) => `${named(alike)}: ${advice}`));
-    return `${entries}\nFor these, start with the line's fields: ${named(obvious)}.\n`;
-  };
+  const explained = (taken: readonly string[]): string =>
+    list(taken.map((one) => `\`${one}\`: ${[...messages.get(one)!.texts].join(" Or: ")}`));
   return `# Log messages
 
-Every log line has a fixed message that you can alert on. The details are in its fields, usually \`code\` and \`reason\`. \`isthmus explain MESSAGE\`
-explains any message.
+Every log line has a fixed message that you can alert on. The details are in its fields, usually \`code\` and \`reason\`. Search this page for a
+message, or run \`isthmus explain MESSAGE\`.
 
 A denial is logged without the message's values, and identical denials within 30 seconds become one line. If the disk is full, the bridge keeps
 running, and counts the lines that it drops.
 
 ## Errors
 
-${withAdvice(take("error"))}
+${explained(take("error"))}
 ## Warnings
 
 Some of these are logged at a lower level when they repeat.
 
-${withAdvice(take("warn", "varies"))}
+${explained(take("warn", "varies"))}
 ## Info
 
-${named(take("info"))}.
+These record normal operation, and need no action: ${named(take("info"))}.
 
 ## Debug
 
-${named(left)}.
+These appear only with \`log: { level: debug }\`: ${named(left)}.
 `;
 }
 

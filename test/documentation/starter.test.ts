@@ -60,8 +60,7 @@ it.each(bridgeFiles("deploy"))("%s differs from it only where its platform needs
   expectStarter(read(path), DIFFERENCES[path]);
 });
 
-it("the README and the path print the starter file and its templates", () => {
-  expect(read("README.md")).toContain(blockWith("first-call", "# isthmus.yaml"));
+it("the path prints the starter file and its templates", () => {
   expect(blockWith("first-call", "# isthmus.yaml")).toBe(
     `# isthmus.yaml\n${read("examples/starter/isthmus.yaml")}`,
   );

@@ -134,8 +134,7 @@ describe("isthmus check", () => {
     readFileSync(new URL("../../README.md", import.meta.url), "utf8"),
   )![1]!;
   async function check(text: string, ...args: string[]): Promise<string> {
-    const env = { ...process.env, SHOP_HOSTS: "127.0.0.1", BILLING_HOSTS: "127.0.0.1" };
-    for (const name of ["shop", "billing"]) commands.writeAsGiven(`${name}.cookie`, `the-cookie-of-${name}`);
+    const env = { ...process.env, SHOP_COOKIE: "the-cookie-of-shop", BILLING_COOKIE: "the-cookie-of-billing" };
     const run = promisify(execFile)(
       process.execPath,
       [command, "check", commands.writeAsGiven("file.yaml", text), ...args],
