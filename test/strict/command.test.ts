@@ -134,7 +134,11 @@ describe("isthmus check", () => {
     readFileSync(new URL("../../README.md", import.meta.url), "utf8"),
   )![1]!;
   async function check(text: string, ...args: string[]): Promise<string> {
-    const env = { ...process.env, SHOP_COOKIE: "the-cookie-of-shop", BILLING_COOKIE: "the-cookie-of-billing" };
+    const env = {
+      ...process.env,
+      SHOP_COOKIE: "the-cookie-of-shop",
+      BILLING_COOKIE: "the-cookie-of-billing",
+    };
     const run = promisify(execFile)(
       process.execPath,
       [command, "check", commands.writeAsGiven("file.yaml", text), ...args],
