@@ -34,6 +34,9 @@ const REASONS: Readonly<Record<string, LossReason>> = {
   PEER_STALLED: "stalled",
   BACKLOG_EXCEEDED: "stalled",
   CONNECTION_REPLACED: "replaced",
+  TRUNK_CLOSED: "closed",
+  TRUNK_REPLACED: "replaced",
+  TRUNK_SESSION_UNKNOWN: "replaced",
 };
 
 const REMEMBER_MS = 3_600_000;

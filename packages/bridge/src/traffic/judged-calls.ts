@@ -23,6 +23,8 @@ export interface Part {
 
 interface Rule {
   successes(traffic: Traffic): number;
+  /** The work that has not ended, if that counts in the share of failures too. */
+  running?(traffic: Traffic): number;
   /** The causes of an outage. Without this function, the trouble is never one. */
   outage?(failures: RecentFailures, now: number): Tally[];
   /** The share from which a cause is frequent. Without this function, it never is. */
@@ -39,6 +41,12 @@ const FAILURES = {
 const RULES = {
   calls: { ...FAILURES, successes: answered },
   messages: { ...FAILURES, successes: delivered },
+  // A cast that crashes often ends long before the others, and must not look like all of them until then.
+  casts: {
+    ...FAILURES,
+    successes: ({ casts }) => casts?.finished ?? 0,
+    running: ({ casts }) => casts?.running.total ?? 0,
+  },
   // Nobody gets an error for a lost broadcast, so even a small share matters.
   broadcasts: { successes: delivered, share: () => 0 },
   // A `rate` does what the operator has asked for, so it matters only if it refuses half of the traffic.
@@ -59,9 +67,13 @@ export class JudgedCalls {
   }
 
   of(trouble: Trouble): RecentFailures {
-    if (!this.records.has(trouble))
-      this.records.set(trouble, new RecentFailures(() => RULES[trouble].successes(this.#traffic)));
-    return this.records.get(trouble)!;
+    return this.records.getOrInsertComputed(trouble, () => {
+      const rule: Rule = RULES[trouble];
+      return new RecentFailures(
+        () => rule.successes(this.#traffic),
+        () => rule.running?.(this.#traffic) ?? 0,
+      );
+    });
   }
 
   /** Counts a slow call. @returns whether that is unusual for this function */

@@ -11,7 +11,7 @@ import { type Occurrence, RECENT_MS, Tally } from "./tally.ts";
 /** The failures of a few seconds, which expire together. */
 interface Slice {
   readonly firstAt: number;
-  readonly successesBefore: number;
+  successesBefore: number;
   lastAt: number;
   successesUntilLast: number;
   readonly counts: Map<Tally, number>;
@@ -50,15 +50,20 @@ const TYPING = { calls: 30, ms: 15_000, pauseMs: 3000 };
 
 export class RecentFailures {
   readonly #successes: () => number;
+  readonly #running: () => number;
   readonly #tallies: Tally[] = [];
   #others: Tally | undefined;
   /** Oldest first. */
   readonly #slices: Slice[] = [];
   #hadOutageShare = false;
 
-  /** @param successes returns how many calls have succeeded since the bridge started */
-  constructor(successes: () => number) {
+  /**
+   * @param successes returns how many calls have succeeded since the bridge started
+   * @param running returns how many others lower the share of failures, without proving a recovery
+   */
+  constructor(successes: () => number, running: () => number = () => 0) {
     this.#successes = successes;
+    this.#running = running;
   }
 
   /** @param create makes the tally of a cause that is new here. @returns false if it could not */
@@ -117,7 +122,7 @@ export class RecentFailures {
         increase(counts, tally, count);
         failures += count;
       }
-      const calls = failures + successes - slice.successesBefore;
+      const calls = failures + this.#othersSince(slice);
       const isEnough = calls >= MANY_CALLS || slice === slices.at(-1);
       if (failures < Math.max(MIN_FAILURES, (isEnough ? share : 0.5) * calls)) continue;
       causes = mainCauses(counts);
@@ -147,11 +152,10 @@ export class RecentFailures {
    * them.
    */
   isFrequent(tally: Tally, now: number, share: number): boolean {
-    const successes = this.#successes();
     let failures = 0;
-    return this.#slicesSinceRecovery(countOf(tally), now).some(({ counts, successesBefore }) => {
-      failures += counts.get(tally) ?? 0;
-      return failures >= Math.max(MIN_FAILURES, share * (failures + successes - successesBefore));
+    return this.#slicesSinceRecovery(countOf(tally), now).some((slice) => {
+      failures += countOf(tally)(slice);
+      return failures >= Math.max(MIN_FAILURES, share * (failures + this.#othersSince(slice)));
     });
   }
 
@@ -163,7 +167,12 @@ export class RecentFailures {
     const slices = this.#slicesSinceRecovery(countOf(tally), now);
     const failures = slices.reduce((sum, slice) => sum + countOf(tally)(slice), 0);
     if (failures === 0) return undefined;
-    return { failures, successes: this.#successes() - slices.at(-1)!.successesBefore };
+    return { failures, successes: this.#othersSince(slices.at(-1)!) };
+  }
+
+  /** The calls that have not failed, since a slice began. */
+  #othersSince({ successesBefore }: Slice): number {
+    return this.#successes() - successesBefore + this.#running();
   }
 
   /** The slices, newest first, after the last one that later calls have proved to be over. */
@@ -191,6 +200,10 @@ export class RecentFailures {
 
   #sliceAt(now: number): Slice {
     const successes = this.#successes();
+    // A success is taken back if its caller turns out to have given up.
+    for (const slice of this.#slices.slice(-2))
+      slice.successesBefore = Math.min(slice.successesBefore, successes);
+
     const latest = { lastAt: now, successesUntilLast: successes };
     const open = this.#slices.at(-1);
     if (open !== undefined && now - open.firstAt < SLICE_MS) return Object.assign(open, latest);

@@ -9,14 +9,17 @@
 // the node read that marker, and so before it read any answer behind it. An answer counts as received once
 // the node has read a marker behind it. Where the markers cannot tell, the answer counts as received too.
 //
-// While a node keeps up, its answers count at once.
+// While a node keeps up, its answers count at once. Only a function's slow result waits for a marker then,
+// because after a pause it would otherwise be listed as a slow answer.
 
 import type { Connection } from "@isthmus/core";
 import type { Clock, Timer } from "@isthmus/wire";
 import type { RoundTrips } from "../../health/round-trips.ts";
+import { SLOW_MS } from "../../traffic/tally.ts";
 import { THRESHOLDS } from "../flow/thresholds.ts";
 import { BARRIER, type OwnMonitors } from "../own/own-monitors.ts";
 import type { Call, Fate } from "./call.ts";
+import { RecentResults } from "./recent-results.ts";
 
 /** The time between two markers while the first has no answer. Each takes about 100 bytes of the line. */
 const MARKER_MS = 100;
@@ -41,6 +44,7 @@ export class UnreadAnswers {
   readonly #monitors: OwnMonitors;
   readonly #roundTrips: RoundTrips;
   readonly #clock: Clock;
+  readonly #counted: RecentResults;
   readonly #byKey = new Map<string, Answer>();
   /** The answers that have been written, and have no marker behind them yet. */
   #unmarked: Answer[] = [];
@@ -60,6 +64,7 @@ export class UnreadAnswers {
     this.#monitors = monitors;
     this.#roundTrips = roundTrips;
     this.#clock = clock;
+    this.#counted = new RecentResults(connection, clock);
   }
 
   /** Records a function's result that waits in one of the router's queues. */
@@ -70,7 +75,7 @@ export class UnreadAnswers {
   /** Call this just before an answer is written, and {@link UnreadAnswers.written} just after. */
   writing(key: string, call: Call, bytes: number): void {
     if (!call.isUnsettled) return;
-    if (!this.#mayBeLate(bytes)) {
+    if (!this.#mayBeLate(call, bytes)) {
       this.settle(key, call, "received");
       return;
     }
@@ -93,19 +98,26 @@ export class UnreadAnswers {
     this.#writing = undefined;
   }
 
-  /** Handles a demonitor from the node. */
-  demonitored(key: string): void {
+  /** Handles a demonitor from the node. @returns the answered call that its caller has given up on */
+  demonitored(key: string): Call | undefined {
     const answer = this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
-    if (answer === undefined) return;
+    if (answer === undefined) {
+      const counted = this.#counted.get(key);
+      return counted?.abandonAfterAnswer() ? counted : undefined;
+    }
 
     const { call, frame, nextMarker = this.#markersSent + 1 } = answer;
     const isUnread = call.isSpawn || (frame?.bytes ?? 0) > 0 || this.#markersRead < nextMarker - 1;
     this.settle(key, call, isUnread ? "abandoned" : "received");
+    return isUnread ? call : undefined;
   }
 
   /** Counts a call, unless it has been counted. */
   settle(key: string, call: Call, fate: Fate): void {
     if (this.#byKey.size > 0 && this.#byKey.get(key)?.call === call) this.#byKey.delete(key);
+    // The reader of a stream also removes its monitor when it halts.
+    const mayBeTakenBack = call.isUnsettled && call.isSpawn && call.streamAlias === undefined;
+    if (mayBeTakenBack && fate === "received") this.#counted.add(key, call);
     call.settle(fate);
   }
 
@@ -116,10 +128,12 @@ export class UnreadAnswers {
     this.#byKey.set(answer.key, answer);
   }
 
-  #mayBeLate(bytes: number): boolean {
+  #mayBeLate({ isSpawn, answerMs }: Call, bytes: number): boolean {
     const { sent, backlog, isBeam } = this.#connection;
     // A node that is not a BEAM would not answer a marker.
     if (!isBeam || this.#marked + this.#unmarked.length >= MAX_MARKED) return false;
+    if (isSpawn && answerMs > SLOW_MS) return true;
+
     const unreadBytes = sent + backlog + bytes - this.#readBytes;
     return unreadBytes > THRESHOLDS.behindBytes || (this.#roundTrips.ms ?? 0) > DISTANT_MS;
   }

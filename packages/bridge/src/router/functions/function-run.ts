@@ -14,7 +14,7 @@ const WITHOUT_CALLER_MS = 60_000;
  * caller.
  */
 export class FunctionRun {
-  readonly #calls: Traffic;
+  readonly calls: Traffic;
   readonly #running: NodeCounts | undefined;
   readonly #casts: NodeCounts | undefined;
   readonly #countCast: ((change: 1 | -1) => void) | undefined;
@@ -34,7 +34,7 @@ export class FunctionRun {
     casts?: NodeCounts,
     countCast?: (change: 1 | -1) => void,
   ) {
-    this.#calls = calls;
+    this.calls = calls;
     this.#running = running;
     this.#casts = casts;
     this.#countCast = countCast;
@@ -62,13 +62,13 @@ export class FunctionRun {
     };
     const timer = (this.#running ?? this.#casts) && this.#clock.after(WITHOUT_CALLER_MS, leaveLimit);
     this.count(1);
-    this.#calls.withoutCaller.add(this.#node, 1);
+    this.calls.withoutCaller.add(this.#node, 1);
 
     return () => {
       timer?.cancel();
       leaveLimit();
       this.#countCast?.(-1);
-      this.#calls.withoutCaller.add(this.#node, -1);
+      this.calls.withoutCaller.add(this.#node, -1);
     };
   }
 }

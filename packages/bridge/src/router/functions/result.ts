@@ -37,6 +37,7 @@ export function forwardResult(
   const ms = call.end(outcome, sizeOf(down), { cluster: direction.to, pid: monitor.to as Pid });
   noteDown(context, monitor, down, outcome, ms);
 
+  if (target.peerIsBridge) call.relayedBy = monitor;
   const watcher = call.isUnsettled ? new UnsettledResult(stateOf(source).answers, key, call) : undefined;
   forwardExit(context, monitor, target, down, watcher);
 }

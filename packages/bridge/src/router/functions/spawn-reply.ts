@@ -17,7 +17,7 @@ import { Relation } from "../relations/relation.ts";
 import { referenceIn, required } from "../required.ts";
 import { stateOf } from "../state-of.ts";
 import { endIfUnrouted } from "./function-streams.ts";
-import { countUntilEnd } from "./running-functions.ts";
+import { countCastUntilEnd, countUntilEnd } from "./running-functions.ts";
 import { LINKED, MONITORED } from "./spawn-options.ts";
 import type { PendingSpawn } from "./spawn-request.ts";
 
@@ -34,7 +34,7 @@ export function forwardSpawnReply(context: RouterContext, target: Connection, si
   spawns.delete(key);
   forget(request);
 
-  const { source, call } = request;
+  const { source, call, cast } = request;
   const { result } = signal;
   const started = belongsTo<Pid>(target, result) ? result : undefined;
   // Ignore flags that the caller did not ask for, because an unexpected link could kill the caller.
@@ -42,8 +42,11 @@ export function forwardSpawnReply(context: RouterContext, target: Connection, si
   const isMonitored = (flags & MONITORED) !== 0;
   const isLost = source.closeReason !== undefined || isOfLaterRun(request, target, result);
 
-  // A function's result arrives in a DOWN. If no DOWN will come, record the end of the call now.
-  if (!isMonitored || started === undefined || isLost) {
+  if (cast !== undefined && started !== undefined && (signal.flags & MONITORED) !== 0)
+    countCastUntilEnd(request, cast, target);
+  else if (!isMonitored || started === undefined || isLost) {
+    // No DOWN will bring a result, so record the end of the call now.
+    cast?.end(result === SYSTEM_LIMIT.atom ? signal : undefined);
     call?.end(result instanceof Atom ? outcomeOf(result) : isMonitored ? "noconnection" : "unanswered");
     if (result === SYSTEM_LIMIT.atom) call?.callee?.notStarted(call.traffic);
     if (started !== undefined) countUntilEnd(request, target, started);
@@ -61,6 +64,7 @@ export function loseSpawnRequests(context: RouterContext, connection: Connection
   endAll(context, connection, stateOf(connection).spawns.values(), caller, (request) => {
     forget(request);
     request.call?.end("noconnection");
+    request.cast?.end(undefined);
     const { source, watcher, ref } = request;
     if (source.closeReason === undefined) source.signals.spawnReply(ref, watcher, 0, NOCONNECTION.atom);
   });

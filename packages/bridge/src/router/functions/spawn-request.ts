@@ -19,6 +19,7 @@ import type { FunctionRequest } from "./function-request.ts";
 import type { FunctionRun } from "./function-run.ts";
 import { freeAlias } from "./function-streams.ts";
 import { LINK, MONITOR, MONITORED, type SpawnOptions } from "./spawn-options.ts";
+import { isWatchedCast, WatchedCast } from "./watched-cast.ts";
 
 /**
  * The options for each combination of flags. Without full trust no others are forwarded, so that a caller
@@ -44,6 +45,7 @@ export interface PendingSpawn extends Omit<NearSide, "address"> {
   readonly call: Call | undefined;
   readonly run: FunctionRun;
   readonly stream: OpenStream | undefined;
+  readonly cast: WatchedCast | undefined;
 }
 
 export function writeSpawnRequest(
@@ -55,7 +57,7 @@ export function writeSpawnRequest(
 ): void {
   const { source, signal, direction, body, mirrored } = request;
   const { translator } = direction;
-  const { budget, spawns } = stateOf(target);
+  const { budget, spawns, ownMonitors } = stateOf(target);
   const module = mirrored?.names?.of(signal.module!) ?? signal.module!;
   budget.charge(direction.from, source.peer, module);
   budget.charge(direction.from, source.peer, signal.function!);
@@ -63,7 +65,8 @@ export function writeSpawnRequest(
   const ref = referenceIn(signal);
   const watcher = signal.from as Pid;
   const watcherThere = translator.pid(watcher);
-  const refThere = translator.reference(ref);
+  const isWatched = isWatchedCast(request, target);
+  const refThere = isWatched ? ownMonitors.reference() : translator.reference(ref);
   const key = referenceNumbers(refThere);
   // Only one of the two replies could be matched, so the other function would escape `max_relations`.
   if (spawns.has(key)) {
@@ -76,7 +79,8 @@ export function writeSpawnRequest(
   const withContext =
     callContext && !isRelayed && target.isBeam ? wrapped(body, callContext, request.isCast) : undefined;
   const relations = relationsOf(request, given);
-  const options = optionsToSend(request, target, given, relations, isRelayed ? callContext : undefined);
+  const flags = isWatched ? MONITORED : relations;
+  const options = optionsToSend(request, target, given, flags, isRelayed ? callContext : undefined);
   const called = { module, function: signal.function!, arity: signal.arity };
   const leader = groupLeader(direction, target, signal.groupLeader);
   const token = context.calls.sending(request, target);
@@ -89,7 +93,20 @@ export function writeSpawnRequest(
     if (call.streamAlias === undefined) call.timeoutMs = callContext.timeLeft;
   }
   const stream = call && openStream(request, call, ref);
-  spawns.set(key, { direction, source, watcher, ref, watcherThere, refThere, relations, call, run, stream });
+  const cast = isWatched ? new WatchedCast(request, target, run.calls) : undefined;
+  spawns.set(key, {
+    direction,
+    source,
+    watcher,
+    ref,
+    watcherThere,
+    refThere,
+    relations,
+    call,
+    run,
+    stream,
+    cast,
+  });
   run.count(1);
   direction.from.limits.relations.count(source, 1);
 }
