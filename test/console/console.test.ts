@@ -259,8 +259,11 @@ it("shows the outage of one function in a thousand, and finds it", async () => {
 
   await page.getByRole("button", { name: "1000 functions" }).press("Enter");
   expect(await page.locator("tr.function").count()).toBe(1000);
+  expect(await page.locator("tr.route:has([aria-expanded=true]) + tr").textContent()).toContain("f777/0");
   await page.getByRole("searchbox").fill("Elixir.Billing.Api:f777/0");
-  expect(await page.locator("tr.function th").allTextContents()).toEqual(["Billing.Api.f777/0outage"]);
+  expect(await page.locator("tr.function th").allTextContents()).toEqual([
+    expect.stringMatching(/^Billing.Api.f777\/0outage/),
+  ]);
   expect(await violations(page)).toEqual([]);
   expect(complaints).toEqual([]);
   await page.context().close();

@@ -4,11 +4,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import type { RunningBridge } from "../support/bridge-command.ts";
 import { root } from "../support/pages.ts";
 import { SERVICES, startDeployment } from "./deployment.ts";
 import { LAPTOP, launchBrowser } from "./screens.ts";
 
 const SOON = { timeout: 45_000, interval: 500 };
+const STREAMS = 40;
 let browser: Browser;
 
 beforeAll(async () => {
@@ -36,6 +38,15 @@ async function entries(page: Page, selector = ":is(.warning, .outage)"): Promise
   return texts.filter((text) => !text.includes("lacks CPU time"));
 }
 
+/** The streams that are open on all nodes, or on one. */
+async function openStreams(bridges: readonly RunningBridge[], only?: string): Promise<number> {
+  const answers = await Promise.all(bridges.map((bridge) => bridge.get("/status")));
+  return answers
+    .flatMap(({ text }) => JSON.parse(text).bridge.targets.flatMap(({ nodes }) => nodes))
+    .filter(({ node }) => node === (only ?? node))
+    .reduce((sum, node) => sum + (node.openStreams ?? 0), 0);
+}
+
 /** Collects the warnings and outages that appear until `work` has ended. */
 async function seenDuring(page: Page, work: Promise<unknown>): Promise<string[]> {
   const seen = new Set<string>();
@@ -49,14 +60,23 @@ it("stays green through a rolling deployment, but not after a crash", { timeout:
   const { shop, bridges, roll, start, stop, unlist } = await startDeployment();
   const page = await open(bridges[0]!.url);
 
+  // These come from the nodes of stock, which are found through DNS. Both bridges and both nodes get some.
+  await shop.eval(`'Elixir.Demo.Api':keep_reading(${STREAMS})`);
+  await expect.poll(() => openStreams(bridges), SOON).toBe(STREAMS);
+  expect(await openStreams(bridges, "stock@127.0.1.2")).toBeGreaterThan(0);
+
   const rolled = Promise.all(["shop", ...SERVICES].map(roll)).then(() => sleep(6000));
   expect(await seenDuring(page, rolled)).toEqual([]);
   expect(await entries(page, "")).toEqual([]);
   expect(await shop.eval("'Elixir.Demo.Api':failures()")).toBe("0");
+  await expect.poll(() => openStreams(bridges), SOON).toBe(STREAMS);
+  expect(await page.locator("#problems .summary").textContent()).toMatch(
+    /100 % succeeded.* streams are open/,
+  );
   await save(page, "deployed");
 
   // DNS still lists this node, and its counters in the bridge outlast its restart.
-  const route = page.locator("tr.route", { hasText: "Demo.Api.stock/0" });
+  const route = page.locator("tr.route", { hasText: "shop → stock" });
   await route.click();
   await stop("stock", 1);
   await page.locator("tr.node", { hasText: "deploying" }).waitFor({ timeout: 45_000 });

@@ -16,6 +16,7 @@ export const SERVICES = ["billing", "stock", "accounts"];
 const SOURCES = [
   "beam/src/isthmus_pool.erl",
   "beam/src/isthmus_drain.erl",
+  ...["call", "stream", "stream_reader", "stream_sender"].map((name) => `beam/src/isthmus_${name}.erl`),
   "test/console/Elixir.Demo.Api.erl",
 ];
 const NUMBERS = [1, 2, 3];
@@ -83,7 +84,7 @@ export async function startDeployment() {
       return {
         from: "shop",
         to,
-        function: `Demo.Api.${to}/0`,
+        function: [`Demo.Api.${to}/0`, ...(to === "stock" ? ["Demo.Api.ticks/0"] : [])],
         nodes: `${to}*`,
         ready: "ready",
         balance: "round_robin",

@@ -15,6 +15,7 @@ import {
   readable,
   sharedGroups,
   size,
+  trunkState,
 } from "./words.js";
 
 /** Longer lists are truncated. */
@@ -138,9 +139,11 @@ function linesOf(bridge) {
       ),
     ),
     people: (bridge?.people?.attached ?? []).map(({ person, address }) => line(person, `from ${address}`)),
-    sites: (bridge?.sites ?? []).map(({ peer, link, state: now, outgoingBytes }) =>
-      line(`${peer} (${link})`, `${now}, ${size(outgoingBytes)} queued`, now !== "up"),
-    ),
+    sites: (bridge?.sites ?? []).map((trunk) => {
+      const { peer, link, outgoingBytes } = trunk;
+      const state = trunkState(trunk, { clusters: bridge?.clusters ?? [] });
+      return line(`${peer} (${link})`, `${state}, ${size(outgoingBytes)} queued`, state !== "up");
+    }),
     groups: (bridge?.groups ?? []).map(({ from, to, shared, members, ...entry }) =>
       line(
         `${sharedGroups(entry)} of ${to} in ${from}`,

@@ -1,10 +1,11 @@
 // The table of services. Each route has one row, which opens to show its nodes and functions.
 
-/** @import { Figures, Route, RouteNode } from "./routes.js" */
+/** @import { Figures, Route, RouteFunction, RouteNode } from "./routes.js" */
 /** @import { Child } from "./dom.js" */
 import { h, shape } from "./dom.js";
 import { search } from "./search.js";
 import { counted, duration, percent, short, size } from "./words.js";
+import { NO_WORK, workNotes } from "./work.js";
 
 /**
  * @param {readonly Route[]} routes
@@ -16,12 +17,30 @@ export function serviceRows(routes, opened, filter) {
     const isList = route.functions.length > 1;
     const isOpen = opened.get(route.key) ?? (isList && filter.trim() !== "");
     if (!isOpen) return [routeRow(route, false)];
+
+    // A route can have so many nodes and functions that the one in trouble would be far below.
+    const troubled = found.filter((one) => severityOf(one) > 0).sort((a, b) => severityOf(b) - severityOf(a));
     return [
       routeRow(route, true),
+      ...troubled.map((one) => functionRow(route, one)),
       ...(found.length < route.functions.length ? [] : route.nodes.map((node) => nodeRow(route, node))),
-      ...found.map((one) => functionRow(route, one)),
+      ...found.filter((one) => severityOf(one) === 0).map((one) => functionRow(route, one)),
     ];
   });
+}
+
+/** @param {RouteFunction} one */
+function severityOf({ isDown, isFailing, isSlowed }) {
+  return [isSlowed, isFailing, isDown].lastIndexOf(true) + 1;
+}
+
+/**
+ * Each note is an element, so that a line does not break between a number and its noun.
+ * @param {readonly string[]} texts
+ */
+function notes(texts) {
+  const parts = texts.flatMap((text, at) => [at > 0 && " · ", h("span", "note", text)]);
+  return texts.length > 0 && h("small", "", ...parts);
 }
 
 /**
@@ -29,14 +48,15 @@ export function serviceRows(routes, opened, filter) {
  * @param {boolean} isOpen
  */
 function routeRow(route, isOpen) {
-  const { key, id, from, to, name, isDown, figures, functions, history } = route;
+  const { key, id, from, to, name, isDown, figures, work, functions, history } = route;
   const about = [`${from} → ${to}`, ...(functions.length > 1 ? [counted(functions.length, "function")] : [])];
   const button = h(
     "button",
     { type: "button", "aria-expanded": isOpen, title: id ?? "" },
     h("b", "", name),
     isDown && h("span", "tag outage", "outage"),
-    h("small", "", about.join(" · ")),
+    notes(about),
+    notes(workNotes(work)),
   );
   return h(
     "tr",
@@ -51,18 +71,19 @@ function routeRow(route, isOpen) {
 
 /**
  * @param {Route} route
- * @param {Route["functions"][number]} one
+ * @param {RouteFunction} one
  */
 function functionRow({ key }, one) {
-  const { name, isDown, figures } = one;
+  const { name, isDown, figures, work } = one;
+  const about = notes([...workNotes(work), ...(figures.bytes ? [`${size(figures.bytes)}/s`] : [])]);
   return h(
     "tr",
     { class: "function", "data-key": `${key} ${name}` },
-    h("th", { scope: "row" }, name, isDown && h("span", "tag outage", "outage")),
+    h("th", { scope: "row" }, name, isDown && h("span", "tag outage", "outage"), about && " ", about),
     cell("calls/s", short(figures.calls)),
     successCell(one),
     ...latencyCells(one),
-    h("td", "quiet", figures.bytes ? `${size(figures.bytes)}/s` : ""),
+    h("td", ""),
   );
 }
 
@@ -70,7 +91,7 @@ function functionRow({ key }, one) {
  * @param {Route} route
  * @param {RouteNode} node
  */
-function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
+function nodeRow({ key }, { name, state, inFlight, work, mean, figures }) {
   return h(
     "tr",
     { class: "node", "data-key": `${key} ${name}` },
@@ -79,7 +100,7 @@ function nodeRow({ key }, { name, state, inFlight, mean, figures }) {
       { scope: "row" },
       h("span", `light ${state === "up" ? "up" : state === "deploying" ? "idle" : "slow"}`, name),
       " ",
-      h("small", "", `${inFlight} in flight`),
+      notes([`${inFlight} in flight`, ...workNotes(work)]),
     ),
     cell("calls/s", short(figures.calls)),
     successCell({ figures, isDown: false, isFailing: state === "failing" || state === "ejected" }),
@@ -147,6 +168,6 @@ function sparkline(values) {
  */
 export function withoutFigures(route) {
   const figures = { calls: undefined, failures: undefined, success: undefined };
-  const functions = route.functions.map((one) => ({ ...one, figures }));
-  return { ...route, id: undefined, figures, functions, nodes: [], history: [] };
+  const functions = route.functions.map((one) => ({ ...one, figures, work: NO_WORK }));
+  return { ...route, id: undefined, figures, work: NO_WORK, functions, nodes: [], history: [] };
 }

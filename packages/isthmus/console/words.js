@@ -244,6 +244,35 @@ export function routeName(functions, { groups }) {
   return entries.length > 0 ? firstFew([...new Set(entries.map(sharedGroups))], 2) : readable(name);
 }
 
+/**
+ * Names all routes. Those that would share a name are named after their first function instead.
+ * @param {readonly (readonly Exported[])[]} routes the functions of each route
+ * @param {Pick<BridgeStatus, "groups">} bridge
+ */
+export function routeNames(routes, bridge) {
+  const named = routes.map((functions) => {
+    const [{ from, to }] = /** @type {[Exported]} */ (functions);
+    return { from, to, name: routeName(functions, bridge), functions };
+  });
+  const alike = Map.groupBy(named, keyOf);
+  return named.map((route) => {
+    const functions = route.functions.map(({ name }) => readable(name));
+    return alike.get(keyOf(route))?.length === 1 ? route.name : firstFew(functions, 1);
+  });
+}
+
+/**
+ * A trunk stays up for a while after the other site has frozen.
+ * @param {BridgeStatus["sites"][number]} trunk
+ * @param {Pick<BridgeStatus, "clusters">} bridge
+ */
+export function trunkState({ peer, state }, { clusters }) {
+  const isSilent = clusters.some(
+    ({ site, connected }) => site === peer && connected.some((one) => one.silent),
+  );
+  return state === "up" && isSilent ? "connected, but not answering" : state;
+}
+
 /** @param {number | undefined} value */
 export const short = (value) => scaled(value, ["", "k", "M", "G"]);
 /** @param {number | undefined} ms */

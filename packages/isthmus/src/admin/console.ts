@@ -12,6 +12,7 @@ const SCRIPTS = [
   "search",
   "services",
   "words",
+  "work",
 ];
 
 /** The console's files, by URL path. They are in the `console` folder, next to `src` and `dist`. */

@@ -38,7 +38,7 @@ const EXPIRING_SECONDS = 290;
 /** The status without the parts that are made from the samples. */
 export type Sampled = Omit<Answers, "problems" | "recent">;
 
-interface Tracked extends Pick<Problem, "cluster" | "secondsAgo"> {
+interface Tracked extends Pick<Problem, "cluster" | "nodes" | "secondsAgo"> {
   readonly record: RecordedProblem;
   readonly routes: readonly string[];
   readonly isFromStart: boolean;
@@ -91,7 +91,7 @@ export class History {
     const now = this.#options.clock.now();
     return {
       ...this.#conditions(),
-      traffic: bridge && this.#traffic.evidence(bridge, now),
+      traffic: bridge && this.#traffic.evidence(bridge, now, this.#delay.freeze),
       problems: Array.from(this.#tracked.values(), ({ record }) => record),
       ended: this.#ended.filter(({ at }) => now - at < ENDED_MS).map(({ record }) => record),
     };
@@ -102,9 +102,10 @@ export class History {
     this.#delay.close();
   }
 
-  #conditions(): Pick<Recent, "sampledAt" | "delayMs" | "freeze" | "waiting" | "pastLostLogLines"> {
+  #conditions(): Omit<Recent, "traffic" | "problems" | "ended"> {
     return {
       sampledAt: this.#sampledAt,
+      readAt: new Date(this.#options.dateNow()).toISOString(),
       delayMs: this.#delay.delayMs,
       freeze: this.#delay.freeze,
       waiting: this.#waiting,
@@ -134,7 +135,6 @@ export class History {
     const now = clock.now();
     const status = this.#options.status();
     const { bridge, readiness, lostLogLines } = status;
-    const previous = this.#sampledAt;
     this.#sampledAt = new Date(dateNow()).toISOString();
     if (lostLogLines !== this.#lostLogLines) this.#logLostAt = now;
     this.#lostLogLines = lostLogLines;
@@ -149,7 +149,7 @@ export class History {
 
     const recent = { ...this.#conditions(), traffic: undefined, problems: [], ended: [] };
     const problems = listProblems([reportOf({ ...status, problems: [], recent })]);
-    this.#track(problems, bridge, now, previous);
+    this.#track(problems, bridge, now);
 
     if (bridge !== undefined && this.#startingSince !== undefined) {
       const works = readiness.ready && servedRoutes(bridge).length === bridge.targets.length;
@@ -159,13 +159,7 @@ export class History {
     return status;
   }
 
-  /** @param previous the time of the sample before, which the views have already shown for a new problem */
-  #track(
-    problems: readonly Problem[],
-    bridge: BridgeStatus | undefined,
-    now: number,
-    previous: string,
-  ): void {
+  #track(problems: readonly Problem[], bridge: BridgeStatus | undefined, now: number): void {
     const before = this.#tracked;
     const listed = problems.filter(({ level }) => level !== "usual").slice(0, MAX_PROBLEMS);
     const ids = new Set(listed.map(({ id }) => shortId(id)));
@@ -177,16 +171,16 @@ export class History {
     );
     this.#tracked = new Map(
       listed.map((problem) => {
-        const { cluster, secondsAgo, outages = [], degraded = [] } = problem;
+        const { cluster, nodes = [], secondsAgo, outages = [], degraded = [] } = problem;
         const id = shortId(problem.id);
         const earlier = before.get(id);
         const known = earlier && isSerious(earlier.record) === isSerious(problem) ? earlier : undefined;
-        const record = recordOf(problem, id, known?.record.since ?? previous);
+        const record = recordOf(problem, id, known?.record.since ?? problem.since ?? this.#sampledAt);
         const isFromStart =
           known?.isFromStart ?? (this.#startingSince !== undefined || starting.has(cluster));
         const routes = [...outages, ...degraded].map(keyOf);
         const successes = known?.successes ?? successesOf(routes, bridge);
-        return [id, { record, cluster, secondsAgo, routes, isFromStart, successes }];
+        return [id, { record, cluster, nodes, secondsAgo, routes, isFromStart, successes }];
       }),
     );
 
@@ -204,7 +198,7 @@ export class History {
 
 /** A problem that has turned into another one has not ended, as when a cluster loses its last node. */
 function hasEnded(
-  { record, cluster, routes, secondsAgo, successes }: Tracked,
+  { record, cluster, nodes = [], routes, secondsAgo, successes }: Tracked,
   lasting: readonly Tracked[],
   bridge: BridgeStatus | undefined,
 ): boolean {
@@ -218,8 +212,10 @@ function hasEnded(
   return !lasting.some((other) => {
     const { id, code } = other.record;
     const isSameCluster = cluster !== undefined && other.cluster === cluster;
+    const isItsCrash = code === "node_crashed" && nodes.some((node) => other.nodes?.includes(node));
     return (
       id === record.id ||
+      isItsCrash ||
       (isSameCluster && (code === record.code || isUnreachable(other.record))) ||
       other.routes.some((route) => own.has(route))
     );

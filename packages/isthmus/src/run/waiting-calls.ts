@@ -35,7 +35,7 @@ export class WaitingWatch {
     const waiting = routeNodes(crowded).flatMap(({ from, to, name, nodes }) => {
       const key = keyOf({ from, to, name });
       const own = counters.get(key);
-      if (own === undefined || own.hasStreams || !isUsuallyFast(own, durationBounds)) return [];
+      if (own === undefined || !isUsuallyFast(own, durationBounds)) return [];
 
       const samples = before.get(key) ?? [];
       const now = {

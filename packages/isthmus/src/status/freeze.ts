@@ -52,6 +52,7 @@ export function withFreeze(
     title: `The bridge did not run for ${duration(freeze.ms)}.`,
     details: [effect, "Check whether its machine was paused or overloaded, and remove its CPU limit."],
     secondsAgo: freeze.secondsAgo,
+    ageSeconds: freeze.secondsAgo + freeze.ms / 1000,
   };
   const isReconnecting = hasLost && freeze.secondsAgo < RECONNECTING_SECONDS;
   return [entry, ...problems.filter(({ code }) => !(isReconnecting && EFFECTS.includes(code)))];
@@ -64,6 +65,6 @@ export function isDueToFreeze({ secondsAgo = 0 }: Problem, cause: Cause): boolea
   return (isLost || kind === "abandoned" || kind === "slow") && isAtEnd({ secondsAgo }, cause.secondsAgo);
 }
 
-function isAtEnd(freeze: Pick<Freeze, "secondsAgo">, secondsAgo: number): boolean {
+export function isAtEnd(freeze: Pick<Freeze, "secondsAgo">, secondsAgo: number): boolean {
   return Math.abs(freeze.secondsAgo - secondsAgo) <= WAKING_SECONDS;
 }

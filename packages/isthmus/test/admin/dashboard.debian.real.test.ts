@@ -91,8 +91,10 @@ describe("the share of successes", { timeout: 60_000 }, () => {
     await traffic(scene);
     await scene.pass(0);
 
-    const { calls, successes } = scene.overview().evidence;
-    expect(calls > 0 ? successes / calls : undefined).toBe(share);
+    // For casts, the status has the two counts in place of a share.
+    const { calls, successes, messages, refusedMessages } = scene.overview().evidence;
+    const delivered = refusedMessages > 0 ? messages / (messages + refusedMessages) : undefined;
+    expect(calls > 0 ? successes / calls : delivered).toBe(share);
     const pool = repeated(before, await scrape(scene), { bridges: 1, minutes: 6 });
     expect(shown(SHARE, pool)).toEqual(share === undefined ? [] : [share]);
   });

@@ -5,7 +5,7 @@ import { hangs, OK, raises, routesOf } from "../../../bridge/test/balancing/serv
 import { RouteRates } from "../../console/routes.js";
 import { search } from "../../console/search.js";
 import { isSerious, modulesOf } from "../../console/words.js";
-import { dialing, type Scene, startScene } from "./scene.ts";
+import { changed, dialing, type Scene, startScene } from "./scene.ts";
 
 const serious = (scene: Scene) => scene.overview().problems.filter(isSerious);
 const READY = routesOf(1, { balance: "round_robin", ready: "ready" });
@@ -119,6 +119,28 @@ describe("a node that discovery still lists", { timeout: 60_000 }, () => {
     scene.expectCalm();
     expect(scene.overview().ended).toMatchObject([{ code: "node_crashed" }]);
   });
+
+  it.each([4, 20])(
+    "has one entry, which begins with its crash, if it is back after %i s",
+    async (seconds) => {
+      await using scene = await withoutFirstNode(false);
+      const crashedAt = Date.parse(scene.status().recent.readAt) - 2000;
+      await scene.during(seconds - 2);
+      await scene.restart(0);
+      // Nodes in memory keep their creation, so the bridge would take this restart for a reconnection.
+      scene.edit = changed("billing", ({ connections }) => ({
+        connections: connections.map((facts) => ({
+          ...facts,
+          losses: facts.losses.map((loss) => ({ ...loss, lastState: "ready" })),
+        })),
+      }));
+      await scene.during(6);
+
+      const { problems, ended } = scene.overview();
+      const entries = [...problems, ...ended].filter(({ title }) => title.includes("billing0"));
+      expect(entries.map(({ since }) => Date.parse(since) - crashedAt)).toEqual([0]);
+    },
+  );
 });
 
 describe("figures", { timeout: 60_000 }, () => {
