@@ -1,0 +1,28 @@
+import { execFile } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll } from "vitest";
+import { root } from "../support/pages.ts";
+
+export const EXAMPLE = join(root, "examples/service/");
+
+/** Prepares a home folder for the programs of examples/service, and returns their environment. */
+export function exampleEnvironment() {
+  const home = mkdtempSync(join(tmpdir(), "isthmus-service-"));
+  const environment = { HOME: home, ERL_LIBS: home, LC_ALL: "C.UTF-8", ERL_FLAGS: "+S 1 +sbwt none" };
+  const run = (program: string, ...args: string[]) =>
+    promisify(execFile)(program, args, { env: { ...process.env, ...environment } });
+
+  beforeAll(async () => {
+    // With a Phoenix.PubSub in its path, the shop does not download one.
+    const ebin = join(home, "pubsub/ebin");
+    mkdirSync(ebin, { recursive: true });
+    await run("elixirc", "-o", ebin, join(root, "test/groups/elixir/pubsub.exs"));
+    // The shop and pricing then have the same dependencies, and would compile them into one folder at once.
+    await run("elixir", "-r", `${EXAMPLE}service.exs`, "-e", "Service.install([])");
+  });
+  afterAll(() => rmSync(home, { recursive: true, force: true }));
+  return environment;
+}
