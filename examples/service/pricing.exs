@@ -1,6 +1,6 @@
 # Pricing, in a cluster of its own. Only the shop can call it.
 Code.require_file("service.exs", __DIR__)
-Service.install([])
+Service.load_package(:pricing)
 
 defmodule Pricing.Api do
   require Logger

@@ -1,7 +1,12 @@
 # What shop.exs and pricing.exs have in place of a Mix project and a release.
 defmodule Service do
-  def install(dependencies) do
-    Mix.install([{:isthmus_beam, path: Path.expand("../../beam", __DIR__)} | dependencies])
+  @doc "Compiles and loads the Mix package in beam/, which an application would list as a dependency."
+  def load_package(service) do
+    # The services start at the same time, so each has a folder of its own.
+    build = :filename.basedir(:user_cache, "isthmus-example-#{service}")
+    options = [cd: Path.expand("../../beam", __DIR__), env: [{"MIX_BUILD_PATH", build}], into: IO.stream()]
+    {_output, 0} = System.cmd("mix", ["compile"], options)
+    true = Code.prepend_path(Path.join(build, "lib/isthmus_beam/ebin"))
   end
 
   @doc "Runs the children until SIGTERM. The bridges send calls only while the name `ready` is registered."

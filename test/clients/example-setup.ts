@@ -11,7 +11,13 @@ export const EXAMPLE = join(root, "examples/service/");
 /** Prepares a home folder for the programs of examples/service, and returns their environment. */
 export function exampleEnvironment() {
   const home = mkdtempSync(join(tmpdir(), "isthmus-service-"));
-  const environment = { HOME: home, ERL_LIBS: home, LC_ALL: "C.UTF-8", ERL_FLAGS: "+S 1 +sbwt none" };
+  const environment = {
+    HOME: home,
+    XDG_CACHE_HOME: home,
+    ERL_LIBS: home,
+    LC_ALL: "C.UTF-8",
+    ERL_FLAGS: "+S 1 +sbwt none",
+  };
   const run = (program: string, ...args: string[]) =>
     promisify(execFile)(program, args, { env: { ...process.env, ...environment } });
 
@@ -20,8 +26,10 @@ export function exampleEnvironment() {
     const ebin = join(home, "pubsub/ebin");
     mkdirSync(ebin, { recursive: true });
     await run("elixirc", "-o", ebin, join(root, "test/groups/elixir/pubsub.exs"));
-    // The shop and pricing then have the same dependencies, and would compile them into one folder at once.
-    await run("elixir", "-r", `${EXAMPLE}service.exs`, "-e", "Service.install([])");
+    // Two nodes of one service would otherwise compile the Mix package into one folder at once.
+    const load = (name: string) =>
+      run("elixir", "-r", `${EXAMPLE}service.exs`, "-e", `Service.load_package(:${name})`);
+    await Promise.all(["shop", "pricing"].map(load));
   });
   afterAll(() => rmSync(home, { recursive: true, force: true }));
   return environment;
