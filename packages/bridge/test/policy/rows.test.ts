@@ -21,6 +21,7 @@ it.each([
 
 it.each([
   row("Order"),
+  row("Order", ", format => lambda"),
   row("Order", `, price => ${struct("Money", ", cents => 5")}`),
   `{'__meta__', ${struct("User", ", name => ada")}}`,
   struct("User", ", key => '__meta__'"),
