@@ -1,5 +1,5 @@
-// Which requests only resemble OTP's when they go to an application's own server. ../router/own-servers.test.ts
-// says which servers count as such.
+// Which requests only resemble OTP's when they go to an application's own server.
+// ../router/own-servers.test.ts says which servers count as such.
 import { expect, it } from "vitest";
 import { isDangerous } from "../../src/policy/dangerous-requests.ts";
 import { written } from "./written-terms.ts";
