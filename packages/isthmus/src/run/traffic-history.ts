@@ -111,7 +111,7 @@ export class TrafficHistory {
       .sort((a, b) => b.at - a.at)
       .slice(0, MAX_SILENT);
     const nodes = bridge.targets.flatMap((target) => target.nodes);
-    const successes = total("successes");
+    const successes = Math.max(0, total("successes"));
     const denied = sum([
       ...this.#periods.map(({ withoutRoute }) => withoutRoute),
       this.#newWithoutRoute(bridge),
@@ -204,11 +204,11 @@ function isUsed({ messages, successful = 0, unsuccessful = 0 }: TrafficStatus): 
 
 function countsOf(traffic: TrafficStatus) {
   const { name, messages, successful = 0, unsuccessful = 0, oneWay = 0, cancelled = 0 } = traffic;
-  const { refusedOneWay = 0, casts } = traffic;
+  const { refusedOneWay = 0, excess = 0, casts } = traffic;
   return {
     /** The calls and messages that have reached the bridge. */
     signals: Math.max(messages, successful + unsuccessful),
-    successes: successful - oneWay,
+    successes: successful - excess - oneWay,
     failures: name === "(group)" ? 0 : unsuccessful - refusedOneWay,
     cancelled,
     messages: oneWay,
@@ -224,6 +224,9 @@ function combined(counts: Counts, other: Counts | undefined, sign: 1 | -1): Coun
   const result = { ...counts };
   for (const field of Object.keys(result) as (keyof Counts)[])
     result[field] = Math.max(0, counts[field] + sign * (other?.[field] ?? 0));
+  // A success can be taken back. The other counters go down only when a reload has reset them all.
+  if (other !== undefined && counts.signals + sign * other.signals >= 0)
+    result.successes = counts.successes + sign * other.successes;
   return result;
 }
 

@@ -3,7 +3,7 @@ import type { BridgeStatus, Cause } from "@isthmus/bridge";
 /** `IsthmusLimitNear` has the same threshold. */
 export const NEAR_LIMIT = 0.8;
 /** A steady overload has room for moments too, so a burst is over only after this time. */
-const AFTER_BURST_SECONDS = 15;
+export const AFTER_BURST_SECONDS = 15;
 
 /** Whether a limit has refused these signals a while ago, and has room now. */
 export function isBurstOver(cause: Cause, { targets, clusters }: BridgeStatus): boolean {

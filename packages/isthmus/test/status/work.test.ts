@@ -89,6 +89,20 @@ it.each([6, 9, 12.5])(
   },
 );
 
+it("a success that a sample has seen is taken back, although no later call makes up for it", async () => {
+  await using scene = await startScene();
+  await Promise.all([scene.call(0), scene.call(0)]);
+  await scene.during(6);
+
+  // This is what a demonitor does that comes after its result.
+  scene.clusters.bridge.router("shop").routes.served()[0].target.calls.takeBackSuccess();
+  for (const seconds of [0, 6]) {
+    await scene.during(seconds);
+    expect(scene.screens().console).toContain("had 2 calls, and 50 % succeeded");
+  }
+  expect(await scene.metrics()).toMatch(/^isthmus_function_calls_total\{.*api:f0.*"success"\} 2$/m);
+});
+
 it("two routes of one module have different names", async () => {
   const routes = routesOf(4).map((route, at) => ({ ...route, position: at >> 1 }));
   await using scene = await startScene({ routes });

@@ -18,7 +18,7 @@ const CATCH_UP_MS = 5000;
 /** A call is remembered until two generations have passed, each of which ends at either of these limits. */
 const GENERATION = { ms: 3000, calls: 10_000 };
 
-/** The recent results for the callers on one connection, by the keys of their monitors. */
+/** The recent results for the callers on one connection, by the keys of their monitors or streams. */
 export class RecentResults {
   readonly #connection: Connection;
   readonly #clock: Clock;
@@ -33,12 +33,16 @@ export class RecentResults {
     this.#clock = clock;
   }
 
+  /** Remembers a call if a pause may have delayed it. */
   add(key: string, call: Call): void {
     const { answeredAt, answerMs } = call;
     if (answeredAt - this.#latestAt >= PAUSE_MS) this.#caughtUpAt = answeredAt + CATCH_UP_MS;
     this.#latestAt = Math.max(this.#latestAt, answeredAt);
-    if (answerMs < PAUSE_MS && answeredAt >= this.#caughtUpAt) return;
+    if (answerMs >= PAUSE_MS || answeredAt < this.#caughtUpAt) this.keep(key, call);
+  }
 
+  /** Remembers a call whatever its duration. */
+  keep(key: string, call: Call): void {
     if (this.#newer.size >= GENERATION.calls) this.#age();
     this.#newer.set(key, call);
     if (this.#timer === undefined) this.#ageLater();

@@ -13,6 +13,8 @@
 // because after a pause it would otherwise be listed as a slow answer.
 
 import type { Connection } from "@isthmus/core";
+import type { Reference } from "@isthmus/etf";
+import { referenceKey } from "@isthmus/etf/internal";
 import type { Clock, Timer } from "@isthmus/wire";
 import type { RoundTrips } from "../../health/round-trips.ts";
 import { SLOW_MS } from "../../traffic/tally.ts";
@@ -110,6 +112,16 @@ export class UnreadAnswers {
     const isUnread = call.isSpawn || (frame?.bytes ?? 0) > 0 || this.#markersRead < nextMarker - 1;
     this.settle(key, call, isUnread ? "abandoned" : "received");
     return isUnread ? call : undefined;
+  }
+
+  /** Records a stream that is complete. After a pause, its reader's timeout may still be on its way. */
+  completed(alias: Reference, call: Call): void {
+    this.#counted.keep(referenceKey(alias), call);
+  }
+
+  /** The call of a stream that has just been completed. */
+  completedStream(alias: Reference): Call | undefined {
+    return this.#counted.get(referenceKey(alias));
   }
 
   /** Counts a call, unless it has been counted. */

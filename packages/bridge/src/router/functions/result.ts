@@ -38,6 +38,8 @@ export function forwardResult(
   noteDown(context, monitor, down, outcome, ms);
 
   if (target.peerIsBridge) call.relayedBy = monitor;
+  if (call.streamAlias !== undefined && outcome === "ok")
+    stateOf(source).answers.completed(call.streamAlias, call);
   const watcher = call.isUnsettled ? new UnsettledResult(stateOf(source).answers, key, call) : undefined;
   forwardExit(context, monitor, target, down, watcher);
 }
