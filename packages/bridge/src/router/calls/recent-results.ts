@@ -14,9 +14,9 @@ import type { Call } from "./call.ts";
 /** A call of this duration, or a gap of this length between two results, may hide a pause. */
 const PAUSE_MS = 100;
 /** The time that it may take to work off the requests that have waited during a pause. */
-const CATCH_UP_MS = 5000;
+const CATCH_UP_MS = 10_000;
 /** A call is remembered until two generations have passed, each of which ends at either of these limits. */
-const GENERATION = { ms: 3000, calls: 10_000 };
+const GENERATION = { ms: 10_000, calls: 10_000 };
 
 /** The recent results for the callers on one connection, by the keys of their monitors or streams. */
 export class RecentResults {
