@@ -37,7 +37,8 @@ beforeAll(() => {
   const buildah = (...args: string[]): string => run("buildah", args, folder, env).trim();
   const image = (name: string, file: string): void => {
     const tags = architectures.map((architecture) => {
-      writeFileSync(join(folder, "Containerfile"), `FROM scratch\nCOPY storage.conf ${file}\n`);
+      const steps = `FROM scratch\nCOPY storage.conf ${file}\nLABEL of=${architecture}\n`;
+      writeFileSync(join(folder, "Containerfile"), steps);
       return buildah("build", "--quiet", `--platform=linux/${architecture}`, ".");
     });
     buildah("manifest", "create", name, ...tags);
