@@ -13,10 +13,13 @@ import type { Call } from "./call.ts";
 
 /** A call of this duration, or a gap of this length between two results, may hide a pause. */
 const PAUSE_MS = 100;
-/** The time that it may take to work off the requests that have waited during a pause. */
-const CATCH_UP_MS = 10_000;
-/** A call is remembered until two generations have passed, each of which ends at either of these limits. */
-const GENERATION = { ms: 10_000, calls: 10_000 };
+/** Working off the requests that have waited during a pause may take this many times as long. */
+const CATCH_UP = { factor: 4, maxMs: 10_000 };
+/**
+ * A call is remembered until two generations have passed, each of which ends at a time or a number of calls.
+ * Only a backlog puts many requests between a result and its demonitor.
+ */
+const GENERATION = { ms: 10_000, calls: 500, callsOfBacklog: 10_000 };
 
 /** The recent results for the callers on one connection, by the keys of their monitors or streams. */
 export class RecentResults {
@@ -33,17 +36,20 @@ export class RecentResults {
     this.#clock = clock;
   }
 
-  /** Remembers a call if a pause may have delayed it. */
+  /** Remembers a call if a pause may have delayed it. A stream's duration does not tell, so it always may. */
   add(key: string, call: Call): void {
-    const { answeredAt, answerMs } = call;
-    if (answeredAt - this.#latestAt >= PAUSE_MS) this.#caughtUpAt = answeredAt + CATCH_UP_MS;
+    const { answeredAt, answerMs, streamAlias } = call;
+    const gapMs = answeredAt - this.#latestAt;
     this.#latestAt = Math.max(this.#latestAt, answeredAt);
-    if (answerMs >= PAUSE_MS || answeredAt < this.#caughtUpAt) this.keep(key, call);
-  }
+    if (gapMs >= PAUSE_MS) {
+      const catchUpMs = Math.min(CATCH_UP.factor * gapMs, CATCH_UP.maxMs);
+      this.#caughtUpAt = Math.max(this.#caughtUpAt, answeredAt + catchUpMs);
+    }
 
-  /** Remembers a call whatever its duration. */
-  keep(key: string, call: Call): void {
-    if (this.#newer.size >= GENERATION.calls) this.#age();
+    const isCatchingUp = answeredAt < this.#caughtUpAt;
+    if (!isCatchingUp && answerMs < PAUSE_MS && streamAlias === undefined) return;
+
+    if (this.#newer.size >= (isCatchingUp ? GENERATION.callsOfBacklog : GENERATION.calls)) this.#age();
     this.#newer.set(key, call);
     if (this.#timer === undefined) this.#ageLater();
   }

@@ -116,7 +116,7 @@ export class UnreadAnswers {
 
   /** Records a stream that is complete. After a pause, its reader's timeout may still be on its way. */
   completed(alias: Reference, call: Call): void {
-    this.#counted.keep(referenceKey(alias), call);
+    this.#counted.add(referenceKey(alias), call);
   }
 
   /** The call of a stream that has just been completed. */
