@@ -3,7 +3,7 @@
 //   node bench/service-cost.mjs [--checkout DIR [--checkout DIR]] [--only call,start] [--rounds 3]
 import { setTimeout as sleep } from "node:timers/promises";
 import { cpuOf, options, print, turns } from "./measure.mjs";
-import { hasLists, listed, routesOf, startBridge, startNode, startNodes } from "./service/rig.mjs";
+import { listed, routesOf, startBridge, startNode, startNodes } from "./service/rig.mjs";
 import { spread, table } from "./table.mjs";
 
 const CALLS = 15_000;
@@ -38,7 +38,7 @@ async function calls() {
   const subjects = await Promise.all(
     checkouts.map(async (checkout) => {
       const nodes = [await startNode("shop"), ...(await startNodes("billing", 3))];
-      const bridge = await startBridge(checkout, nodes, routesOf(100, hasLists(checkout)));
+      const bridge = await startBridge(checkout, nodes, routesOf(100, true));
       await untilServing(bridge, [nodes[0]], 99);
       return { bridge, nodes };
     }),
@@ -56,11 +56,7 @@ async function calls() {
 
 /** The CPU time until the bridge is ready and every caller lists it. */
 async function start(checkout, isList, shop, billing) {
-  const bridge = await startBridge(
-    checkout,
-    [...shop, ...billing],
-    routesOf(1000, isList && hasLists(checkout)),
-  );
+  const bridge = await startBridge(checkout, [...shop, ...billing], routesOf(1000, isList));
   await untilServing(bridge, shop, 999);
   const seconds = cpuOf([bridge.pid]) / 1e6;
 

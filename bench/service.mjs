@@ -9,23 +9,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { need, options } from "./measure.mjs";
 import { until } from "./pool-scene.mjs";
-import {
-  hasLists,
-  listed,
-  range,
-  routesOf,
-  startBridge,
-  startHaproxy,
-  startNode,
-  startNodes,
-} from "./service/rig.mjs";
+import { listed, range, routesOf, startBridge, startHaproxy, startNode, startNodes } from "./service/rig.mjs";
 import { SCENES } from "./service/scenes.mjs";
 import { method, table, writeTable } from "./table.mjs";
 
 need("haproxy");
 
 const HEALTHY_SECONDS = 5;
-/** How the functions are exported. A checkout without lists gets one route for each function instead. */
+/** How the functions are exported. */
 const LIST = { functions: 100, isList: true };
 const OTHER_FILES = [
   { title: "the same with 100 routes", functions: 100, isList: false },
@@ -53,10 +44,7 @@ process.exit();
 
 function isthmus(checkout, { functions, isList }) {
   return async (callers, billing, limit) => {
-    const isNew = hasLists(checkout);
-    const routes = callers.flatMap(({ id }) =>
-      routesOf(functions, isList && isNew, { from: id, ...(isNew && { max_running: limit }) }),
-    );
+    const routes = callers.flatMap(({ id }) => routesOf(functions, isList, { from: id, max_running: limit }));
     const programs = await Promise.all(
       range(3).map(() => startBridge(checkout, [...callers, ...billing], routes)),
     );

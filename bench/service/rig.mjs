@@ -1,6 +1,6 @@
 // Starts the nodes, bridges and proxies of bench/service.mjs and bench/service-cost.mjs.
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NO_RISK } from "../accepted-risks.mjs";
@@ -28,13 +28,6 @@ export async function startNode(id, name = `${id}${++lastNumber}@${HOST}`) {
 }
 
 export const startNodes = (id, count) => Promise.all(range(count).map(() => startNode(id)));
-
-/** Whether a checkout knows lists of functions and `max_running`, which came together. */
-export function hasLists(checkout) {
-  return readFileSync(join(checkout, "packages/isthmus/src/config/routing.ts"), "utf8").includes(
-    "max_running",
-  );
-}
 
 /** Exports `count` functions as the manual recommends, in one list or with one route each. */
 export function routesOf(count, isList, keys = {}) {
