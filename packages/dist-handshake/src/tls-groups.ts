@@ -16,27 +16,29 @@ const FURTHER_GROUPS = [
   "brainpoolP384r1tls13",
   "brainpoolP512r1tls13",
   "ffdhe4096",
-  "ffdhe6144",
-  "ffdhe8192",
 ];
+/** A listener does not accept these, because any stranger could make it compute for many milliseconds. */
+const COSTLY_GROUPS = ["ffdhe6144", "ffdhe8192"];
 
 /** A group after the slash is chosen only if the peer has none before it. `?` skips an unknown name. */
-const GROUPS = `DEFAULT/${FURTHER_GROUPS.map((group) => `?${group}`).join(":")}`;
+const listOf = (groups: readonly string[]): string =>
+  `DEFAULT/${groups.map((group) => `?${group}`).join(":")}`;
+const GROUPS = { accept: listOf(FURTHER_GROUPS), dial: listOf([...FURTHER_GROUPS, ...COSTLY_GROUPS]) };
 
 let isAccepted: boolean | undefined;
 
 /** Returns the value for `ecdhCurve`, or undefined if the runtime's default should stay. */
-export function keyExchangeGroups(): string | undefined {
+export function keyExchangeGroups(role: keyof typeof GROUPS): string | undefined {
   // A program may have chosen its own groups.
   if (!isNodeJs() || tls.DEFAULT_ECDH_CURVE !== "auto") return undefined;
   isAccepted ??= acceptsGroups();
-  return isAccepted ? GROUPS : undefined;
+  return isAccepted ? GROUPS[role] : undefined;
 }
 
 /** A distribution's Node.js may use an OpenSSL before 3.5, which does not understand the list. */
 function acceptsGroups(): boolean {
   try {
-    tls.createSecureContext({ ecdhCurve: GROUPS });
+    tls.createSecureContext({ ecdhCurve: GROUPS.dial });
     return true;
   } catch {
     return false;

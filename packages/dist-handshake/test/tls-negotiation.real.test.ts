@@ -53,6 +53,17 @@ it.for(["mlkem1024", "secp256r1mlkem768", "brainpoolP384r1tls13", "ffdhe4096"])(
   },
 );
 
+it("dials a node that allows only a costly group, but does not accept that group", async (context) => {
+  needsOtp(context, 29);
+  const settings = "{versions, ['tlsv1.3']}, {supported_groups, [ffdhe8192]}";
+  const { epmd, beam } = await startNode(requireOtp(29), good, settings);
+  expect((await dial(epmd)).outcome).toMatchObject({ peer: NODE });
+
+  const ours = await OurNode.start(epmd, hidden("us@localhost", [COOKIE]), { tls, ...PATIENT });
+  onTestFinished(() => ours.stop());
+  expect(await beam.eval("net_kernel:connect_node('us@localhost').")).toBe("false");
+});
+
 it.each(installedOtps().flatMap((otp) => ["tlsv1.2", "tlsv1.3"].map((version) => ({ otp, version }))))(
   "OTP $otp.release ignores the groups that it does not know, with $version",
   ({ otp, version }) => expectBothDirections(otp, `{versions, ['${version}']}`),
