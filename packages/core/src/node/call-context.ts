@@ -19,7 +19,7 @@ const LOGGER_KEYS: ReadonlySet<string> = new Set(
   (
     "pid gl time mfa file line domain report_cb error_logger logger_formatter level erl_level msg " +
     "crash_reason ansi_color application module function initial_call registered_name process_label " +
-    "callers ancestors conn sentry"
+    "callers ancestors conn sentry internal_log_event"
   ).split(" "),
 );
 
