@@ -143,7 +143,7 @@ export class Resolver {
   ): Resolved {
     delivery.address(this.#cluster.direction(cluster), name, node, route);
     if (node !== undefined) return "found";
-    this.#failed.answer(delivery, NOCONNECTION);
+    this.#failed.answerWithoutNode(delivery);
     return "done";
   }
 
