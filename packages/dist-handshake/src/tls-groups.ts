@@ -29,8 +29,8 @@ let isAccepted: boolean | undefined;
 
 /** Returns the value for `ecdhCurve`, or undefined if the runtime's default should stay. */
 export function keyExchangeGroups(role: keyof typeof GROUPS): string | undefined {
-  // A program may have chosen its own groups.
-  if (!isNodeJs() || tls.DEFAULT_ECDH_CURVE !== "auto") return undefined;
+  // A program may have chosen its own groups. The imported name would keep its first value.
+  if (!isNodeJs() || process.getBuiltinModule("node:tls").DEFAULT_ECDH_CURVE !== "auto") return undefined;
   isAccepted ??= acceptsGroups();
   return isAccepted ? GROUPS[role] : undefined;
 }

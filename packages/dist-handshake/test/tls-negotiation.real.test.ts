@@ -1,4 +1,5 @@
 // Nodes whose TLS settings are narrower than OTP's defaults.
+import nodeTls from "node:tls";
 import { connectTls, runInitiator } from "@isthmus/dist-handshake";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { type Certificate, Certificates } from "../../../test/support/certificates.ts";
@@ -62,6 +63,21 @@ it("dials a node that allows only a costly group, but does not accept that group
   const ours = await OurNode.start(epmd, hidden("us@localhost", [COOKIE]), { tls, ...PATIENT });
   onTestFinished(() => ours.stop());
   expect(await beam.eval("net_kernel:connect_node('us@localhost').")).toBe("false");
+});
+
+it("keeps to the groups that the program has chosen after it imported the package", async () => {
+  const { epmd } = await startNode(
+    requireOtp(27),
+    good,
+    "{versions, ['tlsv1.3']}, {supported_groups, [x25519]}",
+  );
+  expect((await dial(epmd)).outcome).toMatchObject({ peer: NODE });
+
+  nodeTls.DEFAULT_ECDH_CURVE = "P-384";
+  onTestFinished(() => {
+    nodeTls.DEFAULT_ECDH_CURVE = "auto";
+  });
+  await expect(dial(epmd)).rejects.toMatchObject({ code: "TLS_NEGOTIATION_FAILED" });
 });
 
 it.each(installedOtps().flatMap((otp) => ["tlsv1.2", "tlsv1.3"].map((version) => ({ otp, version }))))(
