@@ -10,8 +10,9 @@ import { StreamScene, served } from "./scene.ts";
 
 const FIRST_SEED = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 const LIMIT_MIB = 512;
-/** The heap that Node.js takes in a container of that size, which also sets the bridge's budget. */
-const HEAP = { NODE_OPTIONS: "--max-old-space-size=256 --max-semi-space-size=4" };
+const LIMIT = `data:text/javascript,process.constrainedMemory=()=>${LIMIT_MIB * 2 ** 20}`;
+/** What Node.js reports in a container of that size, and the heap that it takes there. */
+const HEAP = { NODE_OPTIONS: `--import=${LIMIT} --max-old-space-size=256 --max-semi-space-size=4` };
 const ENDINGS = /^\[(ok|\{not_started,limit\}|\{failed,system_limit\}|,|\s)+\]$/;
 
 const scene = new StreamScene();
