@@ -215,7 +215,10 @@ describeNetwork("isthmus form beside real BEAM nodes", () => {
         // its net tick would find that out within a minute
         await d.pauseBeam();
         await timed("a hung node is dropped by all", () => isMesh([a, b, c]));
-        expect([a, b, c].some(({ form }) => form.output.includes("removed node disconnected"))).toBe(true);
+        // The line is written after the node has been disconnected.
+        await expect
+          .poll(() => [a, b, c].some(({ form }) => form.output.includes("removed node disconnected")))
+          .toBe(true);
         // no other node was lost meanwhile
         for (const [i, member] of [a, b, c].entries()) {
           const others = [a, b, c].filter((other) => other !== member).map(({ node }) => node);
