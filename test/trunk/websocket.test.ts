@@ -1,9 +1,8 @@
 import { once } from "node:events";
 import { get } from "node:http";
 import { connect } from "node:net";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
+import { collectGarbage } from "../support/collect-garbage.ts";
 import { startCuttingProxy } from "../support/cutting-proxy.ts";
 import { Ledger } from "../support/ledger.ts";
 import { isNightly } from "../support/nightly.ts";
@@ -69,12 +68,10 @@ describe("a trunk over WebSocket", () => {
     south.ledger.stream!.pause();
     // much more than the system's buffers hold
     for (let i = 0; i < 20_000; i++) slow.ledger.send(1000);
-    setFlagsFromString("--expose-gc");
-    const collect = runInNewContext("gc");
     const before = process.memoryUsage().rss;
     for (let i = 0; i < 100_000; i++) {
       // Garbage alone could take 100 MB, and only what is kept should count.
-      if (i % 10_000 === 0) collect();
+      if (i % 10_000 === 0) collectGarbage();
       north.ledger.send(1000);
       if (!north.ledger.writable) await north.ledger.until(() => north.ledger.writable, "never writable");
     }

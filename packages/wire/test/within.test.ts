@@ -1,8 +1,7 @@
 import { getEventListeners, once } from "node:events";
 import { setImmediate } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, it, onTestFinished } from "vitest";
+import { collectGarbage } from "../../../test/support/collect-garbage.ts";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { withAnySignal } from "../src/on-abort.ts";
 import { TIMED_OUT, unlessAborted, within } from "../src/within.ts";
@@ -41,8 +40,7 @@ it("prefers an earlier abort, and then ignores the work's failure", async () => 
 it("survives a garbage collection", async () => {
   const waiting = within(50, never(), new AbortController().signal);
   await setImmediate();
-  setFlagsFromString("--expose-gc");
-  runInNewContext("gc")();
+  collectGarbage();
   expect(await waiting).toBe(TIMED_OUT);
 });
 

@@ -1,18 +1,16 @@
 // Measures the process's memory, so it needs a process of its own. All transports share the queue under test.
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+
 import { startPhoenixPubSub } from "@isthmus/core";
 import { atom, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
+import { collectGarbage } from "../../../../test/support/collect-garbage.ts";
 import { startFake } from "../cluster.ts";
 
-setFlagsFromString("--expose-gc");
-const gc = runInNewContext("gc");
 const EVENTS = 150;
 
 function bytesInBuffers(): number {
-  gc();
-  gc();
+  collectGarbage();
+  collectGarbage();
   return process.memoryUsage().arrayBuffers;
 }
 
