@@ -29,7 +29,7 @@ let isAccepted: boolean | undefined;
 
 /** Returns the value for `ecdhCurve`, or undefined if the runtime's default should stay. */
 export function keyExchangeGroups(role: keyof typeof GROUPS): string | undefined {
-  // A program may have chosen its own groups. The imported name would keep its first value.
+  // A program may have set its own groups. An ES import of `node:tls` would not show that later change.
   if (!isNodeJs() || process.getBuiltinModule("node:tls").DEFAULT_ECDH_CURVE !== "auto") return undefined;
   isAccepted ??= acceptsGroups();
   return isAccepted ? GROUPS[role] : undefined;
