@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.13.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, and a GitHub
+# Pushing a tag such as v0.14.0 builds, signs and publishes that version: the image and the chart in GitHub's container registry, and a GitHub
 # release with the standalone binaries and the packages. After a failure, the job can be run again.
 # If the repository's variable PUBLISH_TO_NPM is "true", the packages also go to npm. That needs no token, because this workflow is then the
 # trusted publisher of each package. docs/contributing/releasing.md explains how to set that up.

@@ -36,7 +36,7 @@ spec:
         # It has no probes, because a failed probe would take the pod out of its Services, although the release still works.
         - name: isthmus
           restartPolicy: Always
-          image: isthmus:0.13.0
+          image: isthmus:0.14.0
           args: [form, /etc/isthmus/form.yaml]
           # The cookie comes from a variable, so that the sidecar and the node keep the same one until the pod is replaced.
           env: &node

@@ -1,6 +1,6 @@
 namespace: bridge
 resources: [../base, budget.yaml, account.yaml]
-images: [{ name: isthmus, newName: isthmus, newTag: 0.13.0 }]
+images: [{ name: isthmus, newName: isthmus, newTag: 0.14.0 }]
 # The ConfigMap's name includes a hash of the file. A change is therefore rolled out pod by pod, and can be undone.
 configMapGenerator: [{ name: isthmus, files: [isthmus.yaml] }]
 patches:

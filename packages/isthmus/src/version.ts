@@ -3,5 +3,5 @@
  * to read.
  */
 export function version(): string {
-  return "0.13.0";
+  return "0.14.0";
 }

@@ -1,6 +1,6 @@
 namespace: bridge
 resources: [../../with-standby, trunk.yaml]
-images: [{ name: isthmus, newName: isthmus, newTag: 0.13.0 }]
+images: [{ name: isthmus, newName: isthmus, newTag: 0.14.0 }]
 configMapGenerator: [{ name: isthmus, behavior: replace, files: [isthmus.yaml] }]
 generatorOptions: { disableNameSuffixHash: true }
 patches:
