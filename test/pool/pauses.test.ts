@@ -113,3 +113,20 @@ it.each([
     await eventually(shop, CARRIERS, "['b@127.0.0.1']");
   });
 });
+
+it.each([
+  ["stop", alone, stop],
+  ["reload that restarts a node", alone, restartNodeInBilling],
+  ["stop at the other site", paired, stop],
+])("a %s forwards broadcasts until a slow bridge has taken them over", async (_, start, depart) => {
+  const { shop, billing, holder, other } = await broadcasting(start);
+  await eachOnce(shop, billing, async () => {
+    const late = other.near.node("shop").connection(atom(shop.node))!;
+    late.pause();
+    const departed = depart(holder.far);
+    await sleep(PAUSE_MS);
+    late.resume();
+    await departed;
+    await eventually(shop, CARRIERS, "['b@127.0.0.1']");
+  });
+});
