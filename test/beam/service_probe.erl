@@ -2,6 +2,7 @@
 -module(service_probe).
 -export([plain/2, rated/2, small/2, capped/2, far/2]).
 -export([rescued_call/4, suspend_in_call/2, resume_calls/0]).
+-export([subscribe/1, received/0, broadcast/2, stop_broadcasts/0]).
 -export([start_calls/1, start_imitations/0, start_load/1, stop_calls/0, serve/1, stop_serving/0, init/1]).
 
 %% These differ only in their routes.
@@ -21,6 +22,7 @@ act(metadata) -> logger:get_process_metadata();
 act({keep, Value}) -> persistent_term:put(kept, Value);
 act(kept) -> persistent_term:get(kept);
 act({sleep, Ms}) -> timer:sleep(Ms);
+act({stream, Count}) -> isthmus_stream:new(fun(Emit) -> [begin timer:sleep(20), Emit(N) end || N <- lists:seq(1, Count)] end);
 act({raise, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack);
 act({signal, Reason}) -> exit(self(), Reason);
 act({work, Ms, Value}) -> timer:sleep(Ms), 'Elixir.Billing.Payments':limit(), Value;
@@ -119,6 +121,38 @@ outcome({error, {failed, _}}) -> failed;
 outcome({error, Lost}) -> Lost.
 
 pick(List) -> lists:nth(rand:uniform(length(List)), List).
+
+subscribe(Scope) ->
+    register(subscriber, spawn(fun() -> collect([]) end)),
+    pg:join(Scope, news, whereis(subscriber)).
+
+collect(Broadcasts) ->
+    receive
+        {count, From} -> From ! {counts, {length(Broadcasts), length(lists:usort(Broadcasts))}}, collect(Broadcasts);
+        Broadcast -> collect([Broadcast | Broadcasts])
+    end.
+
+%% Returns how many broadcasts have arrived, and how many of them differ.
+received() ->
+    subscriber ! {count, self()},
+    receive {counts, Counts} -> Counts end.
+
+broadcast(Scope, PerSecond) ->
+    register(broadcaster, spawn(fun() -> timer:send_interval(1000 div PerSecond, next), broadcasts(Scope, 0) end)).
+
+broadcasts(Scope, Sent) ->
+    receive
+        next ->
+            [Member ! {atom_to_binary(node()), Sent} || Member <- pg:get_members(Scope, news)],
+            broadcasts(Scope, Sent + 1);
+        {stop, From} ->
+            From ! {sent, Sent}
+    end.
+
+%% Returns how many were sent.
+stop_broadcasts() ->
+    broadcaster ! {stop, self()},
+    receive {sent, Sent} -> Sent end.
 
 serve(Timeout) ->
     {ok, Supervisor} = supervisor:start_link({local, ?MODULE}, ?MODULE, Timeout),

@@ -71,12 +71,13 @@ export class StallWorld extends PoolWorld {
     const since = trace.length;
     // These calls keep the bridges running until an eviction is due.
     for (const replica of stopping) this.straggle(replica, 1300);
-    await this.#stop(stopping);
+    const isLast = stopping.length === others.length;
+    // If only the stalled bridge can take over the broadcasts, the stop waits for it instead of losing them.
+    await this.#stop(stopping, isLast ? stallMs : 0);
     await runFor(stallMs + LOSS_MS);
 
     const hasEvicted = ({ label }: Replica): boolean =>
       trace.slice(since).some(({ text }) => text().startsWith(`${label}: pool bridge evicted`));
-    const isLast = stopping.length === others.length;
     if (isLast && stopping.some(hasEvicted))
       this.history.violate("the last bridge is spared", `a stopping bridge evicted ${stalled.label}`);
     if (!isLast && stallMs > 1500 && !others.some(hasEvicted))
