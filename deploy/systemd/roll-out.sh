@@ -24,6 +24,8 @@ done
 for port in $ports; do
   if systemctl restart "isthmus@$port" &&
     curl --fail --silent --retry 30 --retry-delay 1 --retry-connrefused "http://127.0.0.1:$port/readyz"; then
+    # This gives discovery time to find every node, and the other bridges time to notice this one.
+    sleep 5
     continue
   fi
   isthmus status --url "http://127.0.0.1:$port" || true
