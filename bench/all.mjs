@@ -13,7 +13,7 @@ import { writeTable } from "./table.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** The benchmarks whose bridge does not run on this Node.js. */
-const RUNTIMES = { capacity: "the standalone binary" };
+const RUNTIMES = { capacity: "the standalone binary", "cpu-limits": "the standalone binary" };
 /** These need a newer Elixir than Debian's, and some also libraries from outside the repository. */
 const ONLY_IF_NAMED = ["client", "client-rows", "http", "streams", "tls", "workers"];
 const given = process.argv.slice(2);

@@ -2,13 +2,9 @@
 // prints how many calls and casts of several sizes the bridge carries per second of CPU time, and its memory.
 //
 //   node bench/capacity.mjs [--rounds 3] [--ms 1000]
-import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { root } from "../scripts/lib/root.mjs";
-import { cpuOf, folder, HOST, memoryMib, need, print, start, turns } from "./measure.mjs";
-import { freePort } from "./pool-scene.mjs";
+import { cpuOf, memoryMib, print, turns } from "./measure.mjs";
+import { startStarter } from "./starter-scene.mjs";
 import { spread, table } from "./table.mjs";
 
 /**
@@ -22,33 +18,9 @@ const REQUESTS = {
   "binary of 10 KiB": ["binary 10240", 1000],
   "binary of 1 MiB": ["binary 1048576", 16],
 };
-const SERVER_ROUTE =
-  '  - { from: shop, to: billing, name: Billing.Ready, nodes: "billing@*", structs: [Shop.Order] }\n';
 
-need("elixir");
-const target = `linux-${process.arch === "x64" ? "amd64" : process.arch}`;
-execFileSync(process.execPath, [join(root, "scripts/program.mjs"), target]);
-
-/** @param {string} name */
-function startNode(name) {
-  const cookie = `cookie_of_${name}`;
-  writeFileSync(join(folder, `${name}.cookie`), cookie, { mode: 0o600 });
-  const flags = "-start_epmd false +sbwt none -kernel inet_dist_use_interface {127,0,0,1}";
-  const args = ["--name", `${name}@${HOST}`, "--cookie", cookie, "--erl", flags];
-  return start(0, "= ", "elixir", [...args, join(root, "bench/capacity.exs")]);
-}
-
-const [shop] = await Promise.all([startNode("shop"), startNode("billing")]);
-const file = join(folder, "isthmus.yaml");
-const starter = readFileSync(join(root, "examples/starter/isthmus.yaml"), "utf8");
-// A route must list the metadata of Ecto rows in requests.
-writeFileSync(
-  file,
-  (starter + SERVER_ROUTE).replaceAll("[Shop.Order]", "[Shop.Order, Ecto.Schema.Metadata]"),
-);
-Object.assign(process.env, { SHOP_HOSTS: HOST, BILLING_HOSTS: HOST, INSTANCE: await freePort() });
-const binary = join(root, "dist", `isthmus-${target}`);
-const { pid } = await start(1, "isthmus started", binary, ["run", "--log-format", "json", file]);
+const { shop, startBridge } = await startStarter();
+const { pid } = await startBridge();
 
 await sleep(10_000);
 const idleMib = memoryMib([pid], "VmRSS");
