@@ -12,8 +12,10 @@ export const TERM_BYTES = 128;
 const SLOT_BYTES = 8;
 const LARGE_LIST = 2 ** 18;
 
-/** Runs a full collection. The type is written out, because a packed copy's types cannot import `#platform`. */
-export const collectGarbage: () => void = collectOnPlatform;
+/** Runs a full collection. This is no re-export, because a packed copy's types cannot import `#platform`. */
+export function collectGarbage(): void {
+  collectOnPlatform();
+}
 
 /** @throws IsthmusError `ETF_MEMORY_LIMIT` unless `bytes` more fit into the heap */
 export function requireHeap(bytes: number): void {
