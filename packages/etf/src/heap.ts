@@ -1,7 +1,7 @@
 // Throws an error for a large term before it fills the heap and ends the program. Code that builds a term or
 // a value checks the heap every few megabytes, and before each large allocation. Small terms are exempt.
 
-import { collectGarbage as collectOnPlatform, hasHeapFor } from "#platform";
+import { hasHeapFor } from "#platform";
 import { etfError } from "./errors.ts";
 
 /** How many terms may be built between two checks. Something larger counts as several terms. */
@@ -11,11 +11,6 @@ export const TERM_BYTES = 128;
 
 const SLOT_BYTES = 8;
 const LARGE_LIST = 2 ** 18;
-
-/** Runs a full collection. This is no re-export, because a packed copy's types cannot import `#platform`. */
-export function collectGarbage(): void {
-  collectOnPlatform();
-}
 
 /** @throws IsthmusError `ETF_MEMORY_LIMIT` unless `bytes` more fit into the heap */
 export function requireHeap(bytes: number): void {
