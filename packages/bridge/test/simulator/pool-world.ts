@@ -150,7 +150,7 @@ export class PoolWorld extends World {
       });
   }
 
-  /** @param pauseMs for how much longer a calling node or the only successor is paused, which the stop waits for */
+  /** @param pauseMs for how much longer the stop must wait for a paused caller or its only successor */
   protected async drain(replica: Replica, delay: number, pauseMs = 0): Promise<void> {
     const { bridge, clusters } = replica;
     await sleep(delay);
