@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Bridge, type BridgeOptions, phoenixPubSub } from "@isthmus/bridge";
 import { connect } from "@isthmus/client";
 import { staticResolver } from "@isthmus/epmd-client";
+import { systemClock } from "@isthmus/wire/internal";
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
@@ -131,6 +132,21 @@ it("only one of two pools announces the groups to a node that meets both at once
     await shop.eval("[erlang:disconnect_node(Node) || Node <- nodes(hidden)]");
     await eventually(shop, `{length(nodes(hidden)), length(${CARRIERS})}`, "{2,1}");
     await eachOnce(shop, billing, () => sleep(CLAIMS_MS));
+  }
+});
+
+it("that holds too if both bridges are slow to list themselves on the node", async () => {
+  await subscriber();
+  const clock = {
+    now: () => systemClock.now(),
+    after: (ms, run, how) => systemClock.after(ms < 10 ? 600 : ms, run, how),
+  };
+  await Promise.all([inPool("blue", "a", { clock }), inPool("green", "b", { clock })]);
+  for (const _ of [1, 2, 3]) {
+    await eventually(shop, `{length(nodes(hidden)), ${CARRIERS} =/= []}`, "{2,true}");
+    await sleep(CLAIMS_MS);
+    expect(await shop.eval(`length(${CARRIERS})`)).toBe("1");
+    await shop.eval("[erlang:disconnect_node(Node) || Node <- nodes(hidden)]");
   }
 });
 
