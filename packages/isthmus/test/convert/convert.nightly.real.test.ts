@@ -213,7 +213,7 @@ config :libcluster, topologies: [
   gossip: [strategy: Cluster.Strategy.Gossip]
 ]`);
     // Remove the lists of valid options and strategies from the messages.
-    expect(topologies.replace(/ Delete it, or use one of .*/g, "")).toBe(`\
+    expect(topologies.replace(/ Use one of .*/g, "")).toBe(`\
 # Not converted: only the running application can compute node_basename: Application.get_env(:shop, :name)
 # Not converted: nonsense is not an option of dns-poll.
 # Not converted: polling_interval of dns-poll must be a whole number of milliseconds from 100 to 86400000, not "fast".
