@@ -66,10 +66,11 @@ describe("a string under a new key", () => {
   });
 });
 
-describe("a time", () => {
+// Some builds of Node.js 26 lack Temporal.
+describe.skipIf(globalThis.Temporal === undefined)("a time", () => {
   const inZone = (zone: string) =>
     new TermMap(new Map(toTerm(new Date(0)) as TermMap).set(atom("time_zone"), zone));
-  const time = Temporal.ZonedDateTime.from("2027-07-01T00:30:00.123456789+02:00[Europe/Berlin]");
+  const time = globalThis.Temporal?.ZonedDateTime.from("2027-07-01T00:30:00.123456789+02:00[Europe/Berlin]");
 
   it('can replace one whose zone is "UTC", or stand beside a zoned one', () => {
     expect(sent(Object.assign(received({ at: inZone("UTC") }), { at: new Date(1) }))).toContain(
