@@ -143,13 +143,23 @@ broadcast(Scope, PerSecond) ->
 broadcasts(Scope, Sent) ->
     receive
         next ->
-            [Member ! {atom_to_binary(node()), Sent} || Member <- pg:get_members(Scope, news)],
-            broadcasts(Scope, Sent + 1);
+            Members = pg:get_members(Scope, news),
+            [Member ! {atom_to_binary(node()), Sent} || Member <- Members],
+            case Members =:= [] andalso was_in_swap(Scope) of
+                true -> broadcasts(Scope, Sent);
+                false -> broadcasts(Scope, Sent + 1)
+            end;
         {stop, From} ->
             From ! {sent, Sent}
     end.
 
-%% Returns how many were sent.
+%% A scope removes one bridge's members and adds the next one's in two steps. An empty group is excused only if the
+%% second step was already in the scope's mailbox (see docs/contributing/rare-exceptions.md).
+was_in_swap(Scope) ->
+    {ok, _} = sys:statistics(Scope, get),
+    pg:get_members(Scope, news) =/= [].
+
+%% Returns how many were sent, without those that fell into a swap.
 stop_broadcasts() ->
     broadcaster ! {stop, self()},
     receive {sent, Sent} -> Sent end.
