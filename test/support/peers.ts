@@ -1,4 +1,4 @@
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, expect, inject, type TestContext, test } from "vitest";
 import { isNightly } from "./nightly.ts";
 import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
@@ -32,6 +32,12 @@ export function requireOtp(otp: OtpRelease = 25): Otp {
   const peer = peerOf(availableOtp(otp));
   if ("missing" in peer) throw new Error(peer.missing);
   return peer;
+}
+
+/** The `elixir` that belongs to a release. For the release in PATH, it may be in another folder. */
+export function elixirOf(release: OtpRelease): string {
+  const { otp, erl } = requireOtp(release);
+  return otp === 25 ? "elixir" : join(dirname(erl), "elixir");
 }
 
 /** Skips a test of what only certain releases do, if it would get other ones. */

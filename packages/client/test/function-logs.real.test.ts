@@ -1,13 +1,12 @@
-import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
-import { needsOtp, requireOtp } from "../../../test/support/peers.ts";
+import { elixirOf, needsOtp } from "../../../test/support/peers.ts";
 
 // The `Logger` of Elixir 1.14 ignores the group leader, so it cannot show this fault.
 it("what a function logs or prints stays on its node, also after a reconnection", async (context) => {
   needsOtp(context, 27);
-  const nodes = await ElixirNodes.start(join(dirname(requireOtp(27).erl), "elixir"));
+  const nodes = await ElixirNodes.start(elixirOf(27));
   onTestFinished(() => nodes.stop());
   const script = fileURLToPath(new URL("elixir/shop.exs", import.meta.url));
   const { name, process } = await nodes.node("shop1@127.0.0.1", script);

@@ -1,10 +1,9 @@
 // The promise: a value is sent as its writer meant it, or it is refused. Elixir's own parsers are the judge.
-import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import * as fc from "fast-check";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { ElixirNodes } from "../../../test/support/elixir-node.ts";
-import { needsOtp, requireOtp } from "../../../test/support/peers.ts";
+import { elixirOf, needsOtp } from "../../../test/support/peers.ts";
 import { type Client, stringKeys, struct, zoned } from "../src/index.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: the test changes values of any form
@@ -17,7 +16,7 @@ const call = (name: string, ...args: unknown[]) => shop!.call("Meant", name, arg
 beforeEach(async (context) => {
   // Its Elixir has the modules JSON and Duration.
   needsOtp(context, 29);
-  nodes ??= await ElixirNodes.start(join(dirname(requireOtp(29).erl), "elixir"));
+  nodes ??= await ElixirNodes.start(elixirOf(29));
   const script = fileURLToPath(new URL("elixir/meant.exs", import.meta.url));
   shop ??= await nodes.connect((await nodes.node("shop1@127.0.0.1", script)).name);
 });
