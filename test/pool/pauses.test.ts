@@ -36,6 +36,10 @@ function restartNodeInBilling(bridge: Bridge): Promise<void> {
   );
 }
 
+function rename(bridge: Bridge): Promise<void> {
+  return bridge.reload({ ...OPTIONS, pool: { name: "green" } }, 20_000);
+}
+
 it.each([
   ["stop", stop],
   ["reload that restarts a node", restartNodeInBilling],
@@ -117,6 +121,7 @@ it.each([
 it.each([
   ["stop", alone, stop],
   ["reload that restarts a node", alone, restartNodeInBilling],
+  ["reload that renames the pool", alone, rename],
   ["stop at the other site", paired, stop],
 ])("a %s forwards broadcasts until a slow bridge has taken them over", async (_, start, depart) => {
   const { shop, billing, holder, other } = await broadcasting(start);
