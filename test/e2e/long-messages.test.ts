@@ -132,18 +132,30 @@ describe.each(["two clusters of one bridge", "two sites"])(
       limits: { maxMessageBytes: 4 * MIB },
       logger: { debug: note, info: note, warn: note, error: note },
     };
+    const start = async () => {
+      if (where === "two sites") {
+        const two = await startTwoBridges(ends, { north: options, south: options });
+        return [two.shop.beam, two.billing.beam] as const;
+      }
+      const clusters = await startTwoClusters({ otpA: 25, otpB: 27, bridge: options });
+      ends.add(clusters, (one) => one.stop());
+      return [clusters.a, clusters.b] as const;
+    };
+
+    it("do not include smaller ones that arrive at once", async () => {
+      const [a, b] = await start();
+      await b.eval(`catch unregister(orders), register(orders, spawn(fun Loop() ->
+        receive {'$gen_call', From, Bin} -> gen_server:reply(From, byte_size(Bin)), Loop() end end)), ok`);
+      const call = outcome(`gen_server:call(${ORDERS}, Bin, infinity)`);
+      const burst = `Bin = binary:copy(<<7>>, ${MIB}),
+        Callers = [spawn_monitor(fun() -> exit(${call}) end) || _ <- lists:seq(1, 24)],
+        Outcomes = [receive {'DOWN', Monitor, _, _, Outcome} -> Outcome end || {_, Monitor} <- Callers],
+        list_to_tuple(lists:usort(Outcomes))`;
+      expect(await a.eval(burst)).toBe(`{${MIB}}`);
+    });
 
     it("are answered, the connection stays, and what follows arrives", async () => {
       dropped.length = 0;
-      const start = async () => {
-        if (where === "two sites") {
-          const two = await startTwoBridges(ends, { north: options, south: options });
-          return [two.shop.beam, two.billing.beam] as const;
-        }
-        const clusters = await startTwoClusters({ otpA: 25, otpB: 27, bridge: options });
-        ends.add(clusters, (one) => one.stop());
-        return [clusters.a, clusters.b] as const;
-      };
       const [a, b] = await start();
       await b.eval(`catch unregister(orders), register(orders, spawn(fun() -> (fun Loop(N) -> receive
       {'$gen_call', From, {size, Bin}} -> gen_server:reply(From, byte_size(Bin)), Loop(N + 1);
