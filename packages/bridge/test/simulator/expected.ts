@@ -16,10 +16,11 @@ export function routingsBetween({ routings }: History, first: number, last = Inf
 export function verdictOf(sent: Sent, history: History, topology: Topology): Verdict {
   const routings = routingsBetween(history, sent.step, sent.arrivals[0]?.step);
   // A signal that waits in a queue keeps its route and its node, but is judged by the newest rules.
-  // With `ready`, a function has no node while that name is missing.
-  const mayBeUnready =
-    topology.ready.ready !== undefined && history.faults.some(({ kind }) => kind === "exit");
-  if ((routings.length > 1 || mayBeUnready) && ["rex", "erpc"].includes(sent.to.name?.text)) return "maybe";
+  if (
+    (routings.length > 1 || mayBeUnready(topology, history)) &&
+    ["rex", "erpc"].includes(sent.to.name?.text)
+  )
+    return "maybe";
   const verdicts = new Set(
     routings.flatMap(({ routes }, i) =>
       routings.slice(i).map((routing) => verdictUnder({ ...routing, routes }, sent, topology)),
@@ -79,4 +80,9 @@ export function nodesOf({ routes }: Routing, topology: Topology, caller: string,
     .flatMap(({ nodes, priority = 0 }) =>
       (nodes[0] === "*" ? topology.nodes[to] : nodes).map((node: string) => ({ node, priority })),
     );
+}
+
+/** With `ready`, a function has no node while that name is missing. */
+export function mayBeUnready({ ready }, { faults }): boolean {
+  return ready.ready !== undefined && faults.some(({ kind }) => kind === "exit");
 }

@@ -7,6 +7,7 @@ import { Atom, atom, type Pid, type Reference, type Term, Tuple, tuple } from "@
 import { referenceKey } from "@isthmus/etf/internal";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import type { BeamProcess } from "./beam.ts";
+import { mayBeUnready } from "./expected.ts";
 import { random } from "./random.ts";
 import { after, runFor } from "./time.ts";
 import { bridgeName } from "./topology.ts";
@@ -56,9 +57,10 @@ export class StreamWorld extends World {
     );
     const isDisturbed =
       drops.some((count) => count > 0) || this.history.faults.some(({ kind }) => DISTURBING.includes(kind));
-    // `max_running` may refuse a stream that has not started.
+    // `max_running` or `ready` may refuse a stream that has not started.
+    const refusals = ["system_limit", ...(mayBeUnready(this.topology, this.history) ? ["noconnection"] : [])];
     const hasFailed = ({ end = "done", source, hasLied }: Stream) =>
-      !hasLied && !["done", "halted"].includes(end) && (source !== undefined || end !== "system_limit");
+      !hasLied && !["done", "halted"].includes(end) && (source !== undefined || !refusals.includes(end));
     for (const { label, end } of isDisturbed ? [] : this.#streams.filter(hasFailed))
       this.history.violate("true reasons", `${label} has ended with ${end}, although nothing has failed`);
     await super.settle();
