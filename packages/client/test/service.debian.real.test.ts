@@ -75,8 +75,12 @@ it("one command starts a service that outlives its bridges and its Elixir node",
   await expect.poll(() => seen).toMatch(/event: orders\ndata: .*"item":"book"/);
 
   const price = await fetch(`${url}/price?item=pen`);
+  // The headers are sent before the stream has reached pricing.
+  const [firstEvent, allEvents] = price.body.tee();
+  await firstEvent.getReader().read();
   await stop("pricing");
-  expect(await price.text()).toMatch(/^event: price\n.*event: interrupted\ndata: null\n\n$/s);
+  const prices = await new Response(allEvents).text();
+  expect(prices).toMatch(/^event: price\n.*event: interrupted\ndata: null\n\n$/s);
   await expect.poll(async () => (await fetch(`${url}/quote?item=pen`)).status, STARTING).toBe(200);
 
   await stop("shop");
