@@ -1,6 +1,9 @@
 import { collectGarbage as collectOnPlatform } from "#platform";
 
-/** Runs a full collection. It is not re-exported, because a packed copy's types cannot import `#platform`. */
+/**
+ * Runs a full garbage collection. A plain re-export would put `#platform` into the published type
+ * declarations, where it cannot be resolved.
+ */
 export function collectGarbage(): void {
   collectOnPlatform();
 }
